@@ -162,7 +162,7 @@ final class Cases {
   }
 
   private void getOnce(AshlarFileSystem files, String name) throws IOException {
-    try (FileReader reader = files.reader(files.lookup(Attr.ROOT, name).inode())) {
+    try (FileReader reader = files.reader("/" + name)) {
       Counting sink = new Counting();
       reader.transferTo(sink);
       if (sink.bytes != settings.bytes()) {
@@ -207,7 +207,8 @@ final class Cases {
     new Random(7).nextBytes(content);
     try (AshlarFileSystem files = connect()) {
       for (int threads : List.of(settings.threads(), 1, settings.threads(), MANY_THREADS)) {
-        long dir = files.mkdirs("/small-" + System.nanoTime(), 0755).inode();
+        String path = "/small-" + System.nanoTime();
+        long dir = files.mkdirs(path, 0755).inode();
         Usage before = clusterUsage();
         Usage own = Usage.own();
         Times puts =
@@ -217,7 +218,8 @@ final class Cases {
           Usage beforeGet = clusterUsage();
           Usage ownGet = Usage.own();
           Times gets =
-              Parallel.run(threads, settings.files(), i -> getSmall(files, dir, "f" + i, content));
+              Parallel.run(
+                  threads, settings.files(), i -> getSmall(files, path + "/f" + i, content));
           smallReport("get 16 KiB, " + threads + " threads", gets, ownGet, beforeGet);
         }
       }
@@ -282,13 +284,13 @@ final class Cases {
     }
   }
 
-  private static void getSmall(AshlarFileSystem files, long dir, String name, byte[] content)
+  private static void getSmall(AshlarFileSystem files, String path, byte[] content)
       throws IOException {
-    try (FileReader reader = files.reader(files.lookup(dir, name).inode())) {
+    try (FileReader reader = files.reader(path)) {
       byte[] got = new byte[content.length];
       reader.read(0, ByteBuffer.wrap(got));
       if (!Arrays.equals(content, got)) {
-        throw new IOException(name + " has other bytes than were written");
+        throw new IOException(path + " has other bytes than were written");
       }
     }
   }

@@ -41,7 +41,8 @@ final class MixedCase {
 
   void run() throws IOException {
     try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-      long dir = files.mkdirs("/mixed-" + System.nanoTime(), 0755).inode();
+      String path = "/mixed-" + System.nanoTime();
+      long dir = files.mkdirs(path, 0755).inode();
       int small = settings.files();
       Parallel.run(settings.threads(), small, i -> put(files, dir, "s" + i, SMALL_BYTES));
       Parallel.run(settings.threads(), LARGE_FILES, i -> put(files, dir, "l" + i, LARGE_BYTES));
@@ -59,7 +60,7 @@ final class MixedCase {
                 String name;
                 if (kind < 40) {
                   name = "get 16 KiB";
-                  get(files, dir, "s" + one, SMALL_BYTES);
+                  get(files, path + "/s" + one, SMALL_BYTES);
                 } else if (kind < 65) {
                   name = "put 16 KiB";
                   put(files, dir, "n" + i, SMALL_BYTES);
@@ -68,7 +69,7 @@ final class MixedCase {
                   files.lookup(dir, "s" + one);
                 } else if (kind < 95) {
                   name = "get 4 MiB";
-                  get(files, dir, "l" + one % LARGE_FILES, LARGE_BYTES);
+                  get(files, path + "/l" + one % LARGE_FILES, LARGE_BYTES);
                 } else {
                   name = "put 4 MiB";
                   put(files, dir, "m" + i, LARGE_BYTES);
@@ -98,12 +99,12 @@ final class MixedCase {
     }
   }
 
-  private void get(AshlarFileSystem files, long dir, String name, int bytes) throws IOException {
-    try (FileReader reader = files.reader(files.lookup(dir, name).inode())) {
+  private void get(AshlarFileSystem files, String path, int bytes) throws IOException {
+    try (FileReader reader = files.reader(path)) {
       byte[] got = new byte[bytes];
       reader.read(0, ByteBuffer.wrap(got));
       if (!Arrays.equals(got, 0, bytes, content, 0, bytes)) {
-        throw new IOException(name + " has other bytes than were written");
+        throw new IOException(path + " has other bytes than were written");
       }
     }
   }

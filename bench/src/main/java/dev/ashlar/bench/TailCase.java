@@ -53,7 +53,7 @@ final class TailCase {
   private void reads(AshlarFileSystem files, long inode, String name) throws IOException {
     try (FileReader reader = files.reader(inode)) {
       long places = settings.bytes() / READ_BYTES;
-      int count = settings.files() * 2;
+      int count = settings.files() * 10; // of fewer, the slowest thousandth says little
       long requests = files.stats().blockReads();
       long hedged = files.stats().hedgedReads();
       Usage servers = cluster.usage();
