@@ -566,8 +566,8 @@ final class StoreCore {
 
   /** Why so many bytes more do not fit, null if they do. */
   @Nullable String full(long bytes) throws IOException {
-    long used = state.space.allocated() + index.bytes();
-    if (options.capacityBytes() > 0 && used + bytes > options.capacityBytes()) {
+    if (options.capacityBytes() > 0
+        && state.space.allocated() + index.bytes() + bytes > options.capacityBytes()) {
       return "Disk "
           + log.disk()
           + " has reached its limit of "
