@@ -15,7 +15,6 @@ import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,7 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
  * (P3, P6). What is damaged holds data of a big file, so that a read meets some of the damage; what
  * none meets is found because of that.
  */
-@Order(1)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DamageTest {
   private static final Duration REPAIR_LIMIT = Duration.ofMinutes(2);

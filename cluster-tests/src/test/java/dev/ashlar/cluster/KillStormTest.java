@@ -99,13 +99,16 @@ class KillStormTest {
     }
   }
 
-  /** Nothing wrong, and every byte that was dropped given back. */
+  /**
+   * Nothing wrong, and every byte that was dropped given back. A write that was on its way for
+   * longer than its file lived is found when its disk next reports, every five minutes.
+   */
   private static void mustBecomeClean(LocalCluster cluster) {
     AtomicReference<String> last = new AtomicReference<>("");
     try {
       Await.until(
           "what was dropped is collected and fsck is clean",
-          Duration.ofMinutes(2),
+          Duration.ofMinutes(6),
           () -> {
             Shell.Result fsck = cluster.run("fsck", "--verify");
             last.set(fsck.toString());

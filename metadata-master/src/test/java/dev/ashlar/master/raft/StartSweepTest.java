@@ -419,6 +419,7 @@ final class StartSweepTest {
     String refusal = accepted(copy);
     assertTrue(refusal != null && refusal.contains("--accept-torn-end"), refusal);
     assertEquals(size + WRONG_BYTES, Files.size(last), "Nothing was changed");
+    RaftSetup strict = setup;
     RaftSettings s = setup.settings();
     setup =
         new RaftSetup(
@@ -437,10 +438,14 @@ final class StartSweepTest {
                 true,
                 s.mapSizeBytes(),
                 true));
-    assertEquals(null, accepted(copy));
-    assertEquals(size, Files.size(last));
-    resize(last, size - 30);
-    assertTrue(accepted(copy) != null, "What is surely lost is not accepted");
+    try {
+      assertEquals(null, accepted(copy));
+      assertEquals(size, Files.size(last));
+      resize(last, size - 30);
+      assertTrue(accepted(copy) != null, "What is surely lost is not accepted");
+    } finally {
+      setup = strict;
+    }
   }
 
   /** The library itself would start with each of these, without the last entries. */
