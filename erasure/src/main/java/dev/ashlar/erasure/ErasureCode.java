@@ -2,6 +2,7 @@ package dev.ashlar.erasure;
 
 import java.lang.foreign.MemorySegment;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * another thread.
  *
  * <p><b>Speed.</b> Work starts on a scalar kernel and moves to the vector kernel once a background
- * thread has seen that one compiled, correct and fast: after {@link #warmUp}, or after some tens of
- * MiB have been coded. The system property {@value Kernels#PROPERTY} forces one kernel.
+ * thread has seen that one compiled, correct and fast: after {@link #warmUp}, or after some GiB
+ * have been coded. The system property {@value Kernels#PROPERTY} forces one kernel.
  */
 public final class ErasureCode {
   /** Most shards of one code, data and parity together. */
@@ -41,6 +42,7 @@ public final class ErasureCode {
   private final SlowWork slowWork = new SlowWork();
   private final PlanCache plans = new PlanCache();
   private final Plan fullEncode;
+  private final AtomicReference<@Nullable SolvedLoss> lastLoss = new AtomicReference<>();
 
   ErasureCode(String name, Matrix generator, Kernel preferred, Kernel fallback) {
     this.name = name;
@@ -155,7 +157,7 @@ public final class ErasureCode {
     MemorySegment[] from = whole(data);
     MemorySegment[] to = whole(parity);
     if (from != null && to != null) {
-      run(fullEncode, from, to, length);
+      fullEncode.run(from, to, length);
       return;
     }
     BitSet sources = notNull(data, 0);
@@ -164,7 +166,7 @@ public final class ErasureCode {
     zeros.set(0, dataShards());
     zeros.andNot(sources);
     Plan plan = plan(new Pattern(sources, zeros, targets, false));
-    run(plan, concatenate(data, parity), length);
+    plan.run(concatenate(data, parity), length);
   }
 
   /** The same array if no shard is missing: whole stripes are coded without any garbage. */
@@ -201,8 +203,13 @@ public final class ErasureCode {
               + present.length
               + " was given");
     }
-    Pattern pattern = new Loss(name, dataShards(), shards, present).pattern(wanted);
-    run(plan(pattern), shards, length);
+    SolvedLoss solved = lastLoss.getAndSet(null);
+    if (solved == null || !solved.fits(shards, present, wanted)) {
+      Loss loss = new Loss(name, dataShards(), shards, present);
+      solved = new SolvedLoss(loss, wanted, plan(loss.pattern(wanted)));
+    }
+    solved.run(shards, length);
+    lastLoss.set(solved);
   }
 
   /**
@@ -230,7 +237,7 @@ public final class ErasureCode {
     shards[dataIndex] = delta;
     System.arraycopy(parity, 0, shards, dataShards(), parity.length);
     BitSet targets = notNull(parity, dataShards());
-    run(plan(new Pattern(sources, zeros, targets, true)), shards, length);
+    plan(new Pattern(sources, zeros, targets, true)).run(shards, length);
   }
 
   /**
@@ -239,7 +246,7 @@ public final class ErasureCode {
   public static void difference(
       MemorySegment before, MemorySegment after, MemorySegment delta, long length) {
     MemorySegment[] shards = {before, after, delta};
-    run(Difference.PLAN, shards, length);
+    Difference.PLAN.run(shards, length);
   }
 
   /** Whether parity agrees with data; {@code null} as in {@link #encode}. */
@@ -290,35 +297,6 @@ public final class ErasureCode {
 
   private Plan solve(Pattern pattern) {
     return Plan.solve(generator, pattern, preferred, fallback, slowWork);
-  }
-
-  /** Checks the segments that {@code plan} touches and runs it; {@code shards} by index. */
-  private static void run(Plan plan, @Nullable MemorySegment[] shards, long length) {
-    run(plan, pick(shards, plan.sources()), pick(shards, plan.targets()), length);
-  }
-
-  private static void run(Plan plan, MemorySegment[] from, MemorySegment[] to, long length) {
-    ShardCheck.length(length);
-    for (int s = 0; s < from.length; s++) {
-      ShardCheck.readable("Shard", plan.sources()[s], from[s], length);
-    }
-    for (int t = 0; t < to.length; t++) {
-      ShardCheck.writable("Shard", plan.targets()[t], to[t], length);
-    }
-    ShardCheck.disjoint(from, to, length);
-    plan.run(from, to, length);
-  }
-
-  private static MemorySegment[] pick(@Nullable MemorySegment[] shards, int[] indexes) {
-    MemorySegment[] picked = new MemorySegment[indexes.length];
-    for (int i = 0; i < indexes.length; i++) {
-      MemorySegment shard = shards[indexes[i]];
-      if (shard == null) {
-        throw new IllegalArgumentException("Shard " + indexes[i] + " was given no memory");
-      }
-      picked[i] = shard;
-    }
-    return picked;
   }
 
   /** The name of the code as in policies, for example {@code rs-6-3}. */

@@ -83,7 +83,7 @@ final class Kernels {
       if (schemes.isEmpty()) {
         LOG.log(
             System.Logger.Level.WARNING,
-            "Erasure coding runs without vector instructions, some 20 times slower: start Java with --add-modules="
+            "Erasure coding runs without the Vector API, at a half to a fifth of its speed: start Java with --add-modules="
                 + MODULE);
         return SCALAR;
       }

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 final class Plan {
   /**
    * Bytes read on the slow path before a warm-up is asked for. A warm-up takes about two seconds of
-   * processor time, what the scalar kernel needs for some 3 GB; who has written most of that is
+   * processor time, what the scalar kernel needs for some 10 GB; who has written most of that is
    * likely to write more, and a process that copies a file or two never pays.
    */
-  static final long WARM_AFTER_BYTES = 2L << 30;
+  static final long WARM_AFTER_BYTES = 8L << 30;
 
   private final Kernel preferred;
   private final Kernel fallback;
@@ -85,8 +85,29 @@ final class Plan {
     return product == null || fast != null || preferred.ready(product);
   }
 
-  /** Runs over segments already checked by {@link ShardCheck}. */
+  /** Runs over the shards of a stripe, given by index. */
+  void run(@Nullable MemorySegment[] shards, long length) {
+    run(shards, new MemorySegment[sources.length], new MemorySegment[targets.length], length);
+  }
+
+  /** The same with arrays of the caller's in which sources and targets are picked out. */
+  void run(
+      @Nullable MemorySegment[] shards, MemorySegment[] from, MemorySegment[] to, long length) {
+    pick(shards, sources, from);
+    pick(shards, targets, to);
+    run(from, to, length);
+  }
+
+  /** Checks the segments, then makes the targets. */
   void run(MemorySegment[] from, MemorySegment[] to, long length) {
+    ShardCheck.length(length);
+    for (int s = 0; s < from.length; s++) {
+      ShardCheck.readable("Shard", sources[s], from[s], length);
+    }
+    for (int t = 0; t < to.length; t++) {
+      ShardCheck.writable("Shard", targets[t], to[t], length);
+    }
+    ShardCheck.disjoint(from, to, length);
     if (length == 0) {
       return;
     }
@@ -96,6 +117,17 @@ final class Plan {
     }
     for (MemorySegment target : to) {
       target.asSlice(0, length).fill((byte) 0);
+    }
+  }
+
+  private static void pick(
+      @Nullable MemorySegment[] shards, int[] indexes, MemorySegment[] picked) {
+    for (int i = 0; i < indexes.length; i++) {
+      MemorySegment shard = shards[indexes[i]];
+      if (shard == null) {
+        throw new IllegalArgumentException("Shard " + indexes[i] + " was given no memory");
+      }
+      picked[i] = shard;
     }
   }
 

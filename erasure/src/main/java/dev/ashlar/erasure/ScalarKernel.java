@@ -20,12 +20,6 @@ final class ScalarKernel implements Kernel {
 
   @Override
   public Transform compile(Product product) {
-    if (product.isCopy()) {
-      return new CopyTransform();
-    }
-    if (product.coefficients().isAllOnes()) {
-      return new XorTransform(product);
-    }
-    return new TableTransform(product);
+    return product.isCopy() ? new CopyTransform() : new HornerTransform(product);
   }
 }

@@ -28,12 +28,6 @@ final class SpeedTest {
   private static final int BYTES = 4096;
 
   /**
-   * How much faster than the scalar kernel counts as compiled: much less than C2 gives (10 to 40),
-   * much more than boxed vectors reach (1/10).
-   */
-  private static final long WANTED_RATIO = 2;
-
-  /**
    * Bytes of each source per nanosecond below which a pass is boxed, should the scalar kernel be
    * slower still because it is not compiled itself. Boxed passes reach 0.1 to 0.3.
    */
@@ -77,8 +71,7 @@ final class SpeedTest {
         LockSupport.parkNanos(PAUSE_NANOS);
         long slow = best(scalar, sources, expected);
         long fast = best(vector, sources, targets);
-        if (fast * WANTED_RATIO < slow
-            && fast * WANTED_BYTES_PER_NANO < (long) BYTES * shape.sources()) {
+        if (fast < slow && fast * WANTED_BYTES_PER_NANO < (long) BYTES * shape.sources()) {
           return isRight(scalar, vector, sources, expected, targets);
         }
       } while (System.nanoTime() < deadline);

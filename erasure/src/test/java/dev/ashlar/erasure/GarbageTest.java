@@ -8,7 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import org.junit.jupiter.api.Test;
 
-/** Whole stripes are encoded without making anything that must be collected. */
+/** Whole stripes are encoded and decoded without making anything that must be collected. */
 class GarbageTest {
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final int CELL = 4096;
@@ -20,15 +20,30 @@ class GarbageTest {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment[] data = cells(arena, 6);
       MemorySegment[] parity = cells(arena, 3);
-      code.encode(data, parity, CELL); // makes what is kept between calls
-      long before = THREADS.getCurrentThreadAllocatedBytes();
-      for (int i = 0; i < STRIPES; i++) {
-        code.encode(data, parity, CELL);
-      }
-      long each = (THREADS.getCurrentThreadAllocatedBytes() - before) / STRIPES;
-      // The old way made over 200 bytes; what loading classes makes once is allowed for.
-      assertTrue(each < 100, () -> each + " bytes of garbage a stripe");
+      assertNone(() -> code.encode(data, parity, CELL));
     }
+  }
+
+  @Test
+  void theSameLossAgainLeavesNone() {
+    ErasureCode code = ErasureCode.reedSolomon(3, 1);
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment[] shards = cells(arena, 4);
+      boolean[] present = {false, true, true, true};
+      int[] wanted = {0};
+      assertNone(() -> code.reconstruct(shards, present, wanted, CELL));
+    }
+  }
+
+  private static void assertNone(Runnable stripe) {
+    stripe.run(); // makes what is kept between calls
+    long before = THREADS.getCurrentThreadAllocatedBytes();
+    for (int i = 0; i < STRIPES; i++) {
+      stripe.run();
+    }
+    long each = (THREADS.getCurrentThreadAllocatedBytes() - before) / STRIPES;
+    // What loading classes makes once is allowed for.
+    assertTrue(each < 100, () -> each + " bytes of garbage a stripe");
   }
 
   private static MemorySegment[] cells(Arena arena, int count) {

@@ -81,7 +81,8 @@ class KernelEqualityTest {
 
   private static Matrix coefficients(int rows, int columns, Random random) {
     boolean ones = random.nextInt(6) == 0;
-    return Matrix.of(rows, columns, (r, c) -> ones ? 1 : random.nextInt(256));
+    int bits = random.nextBoolean() ? 0xff : random.nextInt(256); // some that none of them has
+    return Matrix.of(rows, columns, (r, c) -> ones ? 1 : random.nextInt(256) & bits);
   }
 
   /** The definition, byte by byte. */

@@ -1,0 +1,59 @@
+package dev.ashlar.erasure;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.concurrent.ArrayBlockingQueue;
+
+/**
+ * Heap scratch memory of the scalar kernel, in numbered rows. Plain arrays run well in every
+ * compiler, which segments do not; and each row is an array of its own, else C2 would fear that
+ * they overlap. Owned by one call at a time, from {@link #take} to {@link #close}.
+ */
+final class Rows implements AutoCloseable {
+  /** Bytes of each shard worked on at a time. */
+  static final int BYTES = 4096;
+
+  /** The row of zeros, which nobody writes. */
+  static final int ZEROS = 0;
+
+  private static final ArrayBlockingQueue<Rows> IDLE =
+      new ArrayBlockingQueue<>(2 * Runtime.getRuntime().availableProcessors());
+
+  private long[][] words = {};
+  private MemorySegment[] memory = {};
+
+  private Rows() {}
+
+  /** At least so many rows, with any content but for {@link #ZEROS}. */
+  static Rows take(int count) {
+    Rows idle = IDLE.poll();
+    Rows rows = idle == null ? new Rows() : idle;
+    if (rows.words.length < count) {
+      rows.grow(count);
+    }
+    return rows;
+  }
+
+  private void grow(int count) {
+    words = new long[count][BYTES / Long.BYTES];
+    memory = new MemorySegment[count];
+    Arrays.setAll(memory, row -> MemorySegment.ofArray(words[row]));
+  }
+
+  long[] words(int row) {
+    return words[row];
+  }
+
+  void load(int row, MemorySegment from, long offset, int bytes) {
+    MemorySegment.copy(from, offset, memory[row], 0, bytes);
+  }
+
+  void store(int row, MemorySegment to, long offset, int bytes) {
+    MemorySegment.copy(memory[row], 0, to, offset, bytes);
+  }
+
+  @Override
+  public void close() {
+    var _ = IDLE.offer(this); // or there are enough
+  }
+}
