@@ -88,7 +88,7 @@ public record ClientConfig(
         Duration.ofSeconds(5),
         Duration.ofSeconds(30),
         96L << 20,
-        12L << 20,
+        18L << 20,
         0.05,
         0,
         0,

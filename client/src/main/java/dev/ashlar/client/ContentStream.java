@@ -6,6 +6,7 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ContentStream implements AutoCloseable {
   /** Bytes of one block asked for in one request. */
-  private static final int PIECE_BYTES = 512 << 10;
+  private static final int PIECE_BYTES = PayloadPool.SLOT_BYTES;
 
   /**
    * For how long a range that cannot be decoded is tried again: servers may be restarting, blocks

@@ -1,8 +1,7 @@
 package dev.ashlar.client;
 
+import dev.ashlar.protocol.rpc.LentBuffer;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.UnpooledByteBufAllocator;
-import io.netty.buffer.UnpooledDirectByteBuf;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 
@@ -14,12 +13,12 @@ import java.nio.ByteBuffer;
 final class Piece {
   private final ByteBuffer memory;
   private final MemorySegment segment;
-  private final Counted counted;
+  private final ByteBuf counted;
 
   Piece(PiecePool pool, ByteBuffer memory) {
     this.memory = memory;
     this.segment = MemorySegment.ofBuffer(memory);
-    this.counted = new Counted(pool, memory);
+    this.counted = new LentBuffer(memory, () -> pool.giveBack(memory));
   }
 
   MemorySegment segment() {
@@ -45,22 +44,5 @@ final class Piece {
   /** Ends the borrower's own reference. */
   void release() {
     counted.release();
-  }
-
-  /** Netty's counter over the memory; gives it back to the pool at zero. */
-  private static final class Counted extends UnpooledDirectByteBuf {
-    private final PiecePool pool;
-    private final ByteBuffer owned;
-
-    Counted(PiecePool pool, ByteBuffer memory) {
-      super(UnpooledByteBufAllocator.DEFAULT, memory, memory.capacity());
-      this.pool = pool;
-      this.owned = memory;
-    }
-
-    @Override
-    protected void deallocate() {
-      pool.giveBack(owned);
-    }
   }
 }

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import java.lang.foreign.MemorySegment;
@@ -334,8 +335,7 @@ final class RangeRead {
       for (int i = 0; i < policy.k(); i++) {
         Slot slot = primary[i];
         if (slot != null && slot.state() != Slot.State.HERE && !present[i]) {
-          ByteBuf output =
-              PooledByteBufAllocator.DEFAULT.directBuffer(rows, rows).writerIndex(rows);
+          ByteBuf output = PayloadPool.buffer(rows).writerIndex(rows);
           decoded[i] = output;
           shards[i] = MemorySegment.ofBuffer(output.nioBuffer());
           wanted.add(i);

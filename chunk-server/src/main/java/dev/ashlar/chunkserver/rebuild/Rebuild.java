@@ -8,6 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import java.lang.foreign.MemorySegment;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Rebuild {
   /** Ranges on their way while one is decoded. */
-  private static final int AHEAD = 2;
+  private static final int AHEAD = 1;
 
   private final RebuildPlan plan;
   private final BlockStore disk;
@@ -304,7 +305,7 @@ public final class Rebuild {
       present[i] = plan.lengths()[i] == 0;
     }
     List<ByteBuf> padded = new ArrayList<>();
-    ByteBuf made = PooledByteBufAllocator.DEFAULT.directBuffer(length, length);
+    ByteBuf made = PayloadPool.buffer(length);
     boolean done = false;
     try {
       bytes.forEach((index, taken) -> {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Appends to a file past the page cache (O_DIRECT): the bytes are gathered in memory that lies on
  * pages and go to the device from there, which spares the system a copy into fresh pages and their
  * writing back, the largest cost of a write. What was appended is in the file after {@link #flush}
- * at the latest.
+ * at the latest. A large part that lies on pages, in memory and in the file, is not even gathered.
  *
  * <p>The device takes whole pages only. The last one, if it is partly filled, is written padded
  * with zeros and written once more when it has more: its first bytes are the same then, so that
@@ -23,7 +23,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class DirectAppender {
   /** What the device takes at least: no disk in use has larger sectors. */
-  private static final int PAGE = 4096;
+  static final int PAGE = 4096;
+
+  /** A page of them, never changed. */
+  static final byte[] ZEROS = new byte[PAGE];
+
+  /** From this size on a part is worth a write of its own, and a page of padding before it. */
+  static final int UNCOPIED_BYTES = 512 << 10;
 
   /** Enough for a client's largest piece in one write, little enough to stay in a cache. */
   private static final int BYTES = 1 << 20;
@@ -90,6 +96,9 @@ final class DirectAppender {
       moveTo(position);
     }
     for (ByteBuffer part : parts) {
+      if (liesOnPages(part)) {
+        writeUncopied(part);
+      }
       while (part.hasRemaining()) {
         int count = Math.min(part.remaining(), buffer.remaining());
         buffer.put(buffer.position(), part, part.position(), count);
@@ -100,6 +109,28 @@ final class DirectAppender {
         }
       }
     }
+  }
+
+  private boolean liesOnPages(ByteBuffer part) {
+    return part.remaining() >= UNCOPIED_BYTES
+        && end() % PAGE == 0
+        && part.isDirect()
+        && part.alignmentOffset(part.position(), PAGE) == 0;
+  }
+
+  /** Writes what was gathered and the whole pages of the part, in one call. */
+  private void writeUncopied(ByteBuffer part) throws IOException {
+    int bytes = part.remaining() / PAGE * PAGE;
+    ByteBuffer pages = part.slice(part.position(), bytes);
+    ByteBuffer[] both = {buffer.slice(0, buffer.position()), pages};
+    channel.position(start);
+    while (pages.hasRemaining()) {
+      channel.write(both);
+    }
+    part.position(part.position() + bytes);
+    start = end() + bytes;
+    buffer.clear();
+    flushed = 0;
   }
 
   /** What was not flushed is forgotten. */
@@ -128,9 +159,7 @@ final class DirectAppender {
     }
     int from = flushed / PAGE * PAGE;
     int to = (end + PAGE - 1) / PAGE * PAGE;
-    for (int i = end; i < to; i++) {
-      buffer.put(i, (byte) 0);
-    }
+    buffer.put(end, ZEROS, 0, to - end);
     buffer.limit(to).position(from);
     while (buffer.hasRemaining()) {
       channel.write(buffer, start + buffer.position());

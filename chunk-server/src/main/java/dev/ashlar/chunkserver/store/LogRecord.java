@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *  0 u32 magic "AshR"      16 u64 chunk           48 u64 synced
  *  4 u8  type              24 u64 version         56 u64 a (data: offset in the block; tombstone: first segment)
  *  5 u8  format, 1         32 u64 lease epoch     64 u64 b (tombstone: last segment)
- *  6 u16 block index       40 u64 group           72 extra (data: slice CRCs; seal: the block's row)
+ *  6 u16 block index       40 u64 group           72 extra (data: slice CRCs, zeros; seal: the block's row)
  *  8 u32 header length H                          H-4 u32 CRC32C of bytes 0 to H-4, then disk id and address (u64 each)
  * 12 u32 payload length                           H payload, then zeros up to a multiple of 8
  * </pre>
@@ -73,6 +73,22 @@ record LogRecord(
 
   static long align(long bytes) {
     return (bytes + 7) & ~7L;
+  }
+
+  /** Most zeros that {@link #alignPayload} adds for a payload of this size. */
+  static int mostPadding(int payloadBytes) {
+    return payloadBytes >= DirectAppender.UNCOPIED_BYTES ? DirectAppender.PAGE : 0;
+  }
+
+  /**
+   * Lengthens extra with zeros so that a large payload begins at a page of its file: only there a
+   * device takes it without a copy.
+   */
+  static void alignPayload(ByteBuffer out, int start, int payloadBytes, long address) {
+    if (mostPadding(payloadBytes) > 0) {
+      long payload = Address.position(address) + out.position() + 4 - start;
+      out.put(DirectAppender.ZEROS, 0, Math.floorMod(-payload, DirectAppender.PAGE));
+    }
   }
 
   /** First byte of the payload. */

@@ -33,7 +33,7 @@ public abstract class PositionedChannel extends FileChannel {
   }
 
   @Override
-  public long write(ByteBuffer[] from, int offset, int length) {
+  public long write(ByteBuffer[] from, int offset, int length) throws IOException {
     throw no();
   }
 

@@ -319,13 +319,16 @@ final class StoreCore {
       int bytes,
       ByteBuffer... payload)
       throws IOException {
-    long address = log.place(LogRecord.SMALL_HEADER + 4 * crcs.length + bytes + 8);
+    long address =
+        log.place(
+            LogRecord.SMALL_HEADER + 4 * crcs.length + LogRecord.mostPadding(bytes) + bytes + 8);
     int start =
         LogRecord.begin(
             scratch.clear(), LogRecord.Type.DATA, key, epoch, group, log.synced(), offset, 0);
     for (int crc : crcs) {
       scratch.putInt(crc);
     }
+    LogRecord.alignPayload(scratch, start, bytes, address);
     LogRecord.end(scratch, start, bytes, log.disk(), address);
     int header = scratch.flip().remaining();
     ByteBuffer[] parts = new ByteBuffer[payload.length + 1];

@@ -30,8 +30,10 @@ final class Bytes {
     return bytes;
   }
 
+  /** Large ones lie on pages, as those do that come over the network. */
   static ByteBuffer direct(byte[] bytes) {
-    return ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
+    int unit = bytes.length < DirectAppender.UNCOPIED_BYTES ? 1 : DirectAppender.PAGE;
+    return ByteBuffer.allocateDirect(bytes.length + 2 * unit).alignedSlice(unit).put(bytes).flip();
   }
 
   static BlockWrite write(BlockKey key, long epoch, long base, int keep, int offset, byte[] part) {

@@ -3,11 +3,13 @@ package dev.ashlar.chunkserver.store;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.util.Arrays;
 
 /** What a {@link DirectAppender} writes a recorded file through: no other method is used. */
 final class CrashChannel extends PositionedChannel {
   private final CrashIo io;
   private final CrashIo.Content content;
+  private long next;
 
   CrashChannel(CrashIo io, CrashIo.Content content) {
     this.io = io;
@@ -25,6 +27,21 @@ final class CrashChannel extends PositionedChannel {
     int bytes = from.remaining();
     io.write(content, position, CrashIo.bytes(bytes, from));
     return bytes;
+  }
+
+  @Override
+  public long write(ByteBuffer[] from, int offset, int length) throws IOException {
+    ByteBuffer[] parts = Arrays.copyOfRange(from, offset, offset + length);
+    int bytes = Arrays.stream(parts).mapToInt(ByteBuffer::remaining).sum();
+    io.write(content, next, CrashIo.bytes(bytes, parts));
+    next += bytes;
+    return bytes;
+  }
+
+  @Override
+  public FileChannel position(long position) {
+    next = position;
+    return this;
   }
 
   @Override

@@ -47,7 +47,8 @@ final class CrashCheck {
    */
   CrashCheck(CrashIo.Kind kind, Map<BlockKey, Allowed> allowed, boolean ghosts) {
     // Room for deletions is what the reserve is for, which recorded disks do without.
-    this.kind = new CrashIo.Kind(kind.direct(), kind.punching(), Long.MAX_VALUE >> 1);
+    this.kind =
+        new CrashIo.Kind(kind.direct(), kind.punching(), Long.MAX_VALUE >> 1, kind.segmentBytes());
     this.allowed = allowed;
     this.ghosts = ghosts;
   }

@@ -20,7 +20,7 @@ final class CrashIo implements DiskIo {
    * @param direct whether segments are written past the page cache
    * @param capacity bytes that its files may have
    */
-  record Kind(boolean direct, boolean punching, long capacity) {}
+  record Kind(boolean direct, boolean punching, long capacity, int segmentBytes) {}
 
   private static final int PAGE = 4096;
 
@@ -118,6 +118,10 @@ final class CrashIo implements DiskIo {
 
   boolean direct() {
     return kind.direct();
+  }
+
+  int segmentBytes() {
+    return kind.segmentBytes();
   }
 
   boolean punching() {

@@ -11,9 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /** One life of a whole store (queue, loop, core, compactor) on a recorded disk. */
 final class CrashLife {
-  /** Small, so that little work fills many segments. */
-  static final DiskOptions OPTIONS =
-      DiskOptions.DEFAULTS.withSegment(64 << 10).withReserve(0).withPunch(4096);
+
+  static final DiskOptions OPTIONS = DiskOptions.DEFAULTS.withReserve(0).withPunch(4096);
 
   final TurnWorld world = new TurnWorld();
   final List<CrashOp> history;
@@ -23,7 +22,7 @@ final class CrashLife {
   private CrashLife(CrashHome home, List<CrashOp> history) throws IOException {
     this.home = home;
     this.history = history;
-    store = DiskStore.open(home, OPTIONS, world);
+    store = DiskStore.open(home, OPTIONS.withSegment(home.io().segmentBytes()), world);
   }
 
   static CrashLife begin(CrashDisk.Image image, CrashIo.Kind kind) throws IOException {

@@ -21,7 +21,7 @@ class CrashPointTest {
   @ParameterizedTest
   @EnumSource
   void everyPointOfTheHistory(CrashScenario scenario) {
-    boolean direct = (scenario.name().length() + SEED) % 2 == 0;
+    boolean direct = scenario == CrashScenario.LARGE || (scenario.name().length() + SEED) % 2 == 0;
     run(scenario, direct, SEED % 3 > 0, SEED, new CrashPoints.Effort(1, 1, 1, 20));
   }
 
@@ -44,7 +44,8 @@ class CrashPointTest {
       boolean punching,
       long seed,
       CrashPoints.Effort effort) {
-    CrashIo.Kind kind = new CrashIo.Kind(direct, punching, scenario.capacity());
+    CrashIo.Kind kind =
+        new CrashIo.Kind(direct, punching, scenario.capacity(), scenario.segmentBytes());
     String name =
         scenario + ", seed " + seed + (direct ? ", direct" : "") + (punching ? ", punching" : "");
     try {

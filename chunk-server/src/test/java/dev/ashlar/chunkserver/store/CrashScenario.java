@@ -26,6 +26,21 @@ enum CrashScenario {
       s.turn();
     }
   },
+  /** Pieces that go to the disk without a copy, behind what was promised in the same page. */
+  LARGE {
+    @Override
+    void run(CrashScript s) {
+      s.pieceBytes = 2 * DirectAppender.UNCOPIED_BYTES;
+      s.put(1, 1, 10, 700);
+      s.turn();
+      s.put(2, 1, 11, DirectAppender.UNCOPIED_BYTES + 100);
+      s.put(3, 1, 12, 5);
+      s.turn();
+      s.delete(key(2, 1));
+      s.turn();
+    }
+  },
+
   /** Next versions that share bytes with earlier ones, which then go. */
   APPEND {
     @Override
@@ -259,6 +274,11 @@ enum CrashScenario {
   };
 
   abstract void run(CrashScript s) throws IOException;
+
+  /** Small, so that little work fills many segments. */
+  int segmentBytes() {
+    return this == LARGE ? 1 << 20 : 64 << 10;
+  }
 
   /** Bytes that the disk has. */
   long capacity() {

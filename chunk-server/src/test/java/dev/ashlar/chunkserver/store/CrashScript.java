@@ -21,6 +21,10 @@ final class CrashScript {
 
   final CrashModel model = new CrashModel();
   final Random random;
+
+  /** Most bytes in one write of a put. */
+  int pieceBytes = 2 * SLICE;
+
   private final CrashIo.Kind kind;
   private CrashLife life;
 
@@ -78,7 +82,7 @@ final class CrashScript {
     return promise(
         key,
         CrashModel.Content.of(whole, epoch),
-        life.put(key, epoch, base, keep, whole, 2 * SLICE));
+        life.put(key, epoch, base, keep, whole, pieceBytes));
   }
 
   /** As the rebuilder writes: epoch 0, one range on its way at a time, sealed with the last one. */

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store;
 
+import static dev.ashlar.chunkserver.store.Bytes.direct;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -34,10 +35,6 @@ class RealSegmentFileTest {
     io = new RealDiskIo(dir);
   }
 
-  private static ByteBuffer direct(byte[] bytes) {
-    return ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
-  }
-
   private static byte[] read(SegmentFile file, int length) throws IOException {
     ByteBuffer into = ByteBuffer.allocate(length);
     assertEquals(length, file.read(into, 0));
@@ -60,7 +57,7 @@ class RealSegmentFileTest {
     int length = 0;
     Files.deleteIfExists(dir.resolve(NAME));
     SegmentFile file = io.create(NAME);
-    for (int step = 0; step < 400 && length < 2 << 20; step++) {
+    for (int step = 0; step < 400 && length < 12 << 20; step++) {
       switch (random.nextInt(10)) {
         case 0, 1, 2 -> {
           file.sync();
@@ -83,6 +80,11 @@ class RealSegmentFileTest {
         default -> {
           byte[] a = random(random, 1 + random.nextInt(random.nextBoolean() ? 100 : 70_000));
           byte[] b = random(random, random.nextInt(5_000));
+          if (random.nextInt(4) == 0) { // large, and mostly where it need not be copied
+            int toPage = Math.floorMod(-length, DirectAppender.PAGE);
+            a = random(random, random.nextInt(4) == 0 ? a.length : toPage);
+            b = random(random, DirectAppender.UNCOPIED_BYTES + random.nextInt(2) * b.length);
+          }
           System.arraycopy(a, 0, model, length, a.length);
           System.arraycopy(b, 0, model, length + a.length, b.length);
           file.write(length, direct(a), direct(b));

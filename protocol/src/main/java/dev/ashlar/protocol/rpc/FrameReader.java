@@ -72,9 +72,14 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
     return part == Part.PAYLOAD
             && held.isEmpty()
             && buffer != null
-            && buffer.writableBytes() >= PayloadAllocator.MIN_BYTES
+            && buffer.capacity() >= PayloadAllocator.MIN_BYTES
         ? buffer
         : null;
+  }
+
+  /** Whether the last frame had a large payload, as the next one is then likely to. */
+  final boolean streaming() {
+    return payloadLength >= PayloadAllocator.STREAM_BYTES;
   }
 
   /**
@@ -230,7 +235,7 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
   private void headerDone(ChannelHandlerContext ctx) {
     if (payloadLength > 0) {
       part = Part.PAYLOAD;
-      payload = ctx.alloc().directBuffer(payloadLength, payloadLength);
+      payload = PayloadPool.buffer(payloadLength);
       onMemory(payloadLength);
     } else {
       payload = Unpooled.EMPTY_BUFFER;

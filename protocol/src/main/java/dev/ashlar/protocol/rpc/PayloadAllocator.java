@@ -8,12 +8,18 @@ import io.netty.util.UncheckedBooleanSupplier;
 
 /**
  * Chooses where the socket writes what it receives: into the payload that {@link FrameReader} is
- * waiting to fill, if that still wants much, which saves copying it; else into a buffer of 2 to 256
- * KiB. One per connection.
+ * waiting to fill, if that is large, which saves copying it; else into a buffer of 2 to 256 KiB.
+ * One per connection.
  */
 final class PayloadAllocator implements RecvByteBufAllocator {
-  /** With less to come than this, an ordinary buffer also takes what follows. */
+  /** Shorter payloads come in an ordinary buffer, with what follows them. */
   static final int MIN_BYTES = 32 << 10;
+
+  /** From this size on, one system call more costs less than copying the start of a payload. */
+  static final int STREAM_BYTES = 128 << 10;
+
+  /** Enough for what stands before the largest piece of a block. */
+  private static final int HEAD_BYTES = 1 << 10;
 
   private final FrameReader reader;
   private final AdaptiveRecvByteBufAllocator other =
@@ -39,7 +45,10 @@ final class PayloadAllocator implements RecvByteBufAllocator {
     @Override
     public ByteBuf allocate(ByteBufAllocator alloc) {
       ByteBuf payload = reader.wanting();
-      return payload == null ? super.allocate(alloc) : payload.retain();
+      if (payload != null) {
+        return payload.retain();
+      }
+      return reader.streaming() ? alloc.ioBuffer(HEAD_BYTES) : super.allocate(alloc);
     }
 
     @Override

@@ -9,9 +9,11 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.RecvByteBufAllocator;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.ArrayDeque;
 import java.util.Random;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -89,6 +91,31 @@ class FrameReaderTest {
     }
   }
 
+  /** The socket is always full here, and fills whatever buffer it is given. */
+  @Test
+  @SuppressWarnings("deprecation") // as in PayloadAllocator
+  void ofAStreamOfPiecesNextToNothingIsCopied() {
+    int pieces = 16;
+    Reader reader = new Reader();
+    EmbeddedChannel channel = new EmbeddedChannel(reader);
+    ByteBuf stream = stream(reader, pieces, () -> PayloadPool.SLOT_BYTES);
+    RecvByteBufAllocator.Handle buffers = new PayloadAllocator(reader).newHandle();
+    long copied = 0;
+    int receives = 0;
+    for (; stream.isReadable(); receives++) {
+      ByteBuf to = buffers.allocate(channel.alloc());
+      int count = Math.min(stream.readableBytes(), to.writableBytes());
+      copied += to == reader.wanting() ? 0 : count;
+      channel.pipeline().fireChannelRead(to.writeBytes(stream, count));
+      reader.goOn();
+    }
+    stream.release();
+    var _ = channel.close();
+    assertTrue(reader.expected.isEmpty());
+    assertEquals(2 * pieces, receives);
+    assertTrue(copied < pieces * 2048L, copied + " bytes were copied");
+  }
+
   @Test
   void connectionThatEndsInAFrameReleasesIt() {
     for (int round = 0; round < 60; round++) {
@@ -127,12 +154,18 @@ class FrameReaderTest {
   }
 
   private ByteBuf stream(Reader reader, int frames) {
+    return stream(
+        reader,
+        frames,
+        () -> random.nextInt(4) == 0 ? 0 : random.nextInt(random.nextBoolean() ? 50 : 200_000));
+  }
+
+  private ByteBuf stream(Reader reader, int frames, IntSupplier payloadBytes) {
     ByteBuf stream = PooledByteBufAllocator.DEFAULT.directBuffer();
     stream.writeInt(Frames.MAGIC).writeShort(0x1234).writeByte(0xAB);
     for (int i = 0; i < frames; i++) {
       byte[] header = bytes(random.nextInt(300));
-      byte[] payload =
-          bytes(random.nextInt(4) == 0 ? 0 : random.nextInt(random.nextBoolean() ? 50 : 200_000));
+      byte[] payload = bytes(payloadBytes.getAsInt());
       Expected frame =
           new Expected((byte) (1 + random.nextInt(3)), random.nextLong(), header, payload);
       reader.expected.add(frame);

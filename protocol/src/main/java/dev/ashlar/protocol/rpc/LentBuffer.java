@@ -1,0 +1,25 @@
+package dev.ashlar.protocol.rpc;
+
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.buffer.UnpooledDirectByteBuf;
+import java.nio.ByteBuffer;
+
+/** Netty's count of references over direct memory that belongs to somebody else. */
+public final class LentBuffer extends UnpooledDirectByteBuf {
+  private final Runnable giveBack;
+
+  /**
+   * All of {@code memory} is readable at first.
+   *
+   * @param giveBack run once, by the thread that releases the last reference
+   */
+  public LentBuffer(ByteBuffer memory, Runnable giveBack) {
+    super(UnpooledByteBufAllocator.DEFAULT, memory, memory.capacity());
+    this.giveBack = giveBack;
+  }
+
+  @Override
+  protected void deallocate() {
+    giveBack.run();
+  }
+}

@@ -1,0 +1,100 @@
+package dev.ashlar.protocol.rpc;
+
+import io.netty.buffer.AbstractByteBufAllocator;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.PooledByteBufAllocator;
+import io.netty.util.concurrent.GlobalEventExecutor;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Memory for the pieces of large transfers: 64 slots of a MiB on {@link HugePages}. A disk takes
+ * such a piece as it lies, in one stretch instead of 256. And slots stay while a transfer lasts,
+ * whereas Netty's pool frees and clears megabytes whenever their use goes down and up. Other sizes,
+ * and what finds no slot, come from that pool. Thread-safe.
+ */
+public final class PayloadPool {
+  /** The largest piece. */
+  public static final int SLOT_BYTES = 1 << 20;
+
+  static final int SLOTS = Long.SIZE;
+  private static final int SLOTS_PER_PAGE = HugePages.BYTES / SLOT_BYTES;
+  private static final long TRIM_SECONDS = 3;
+
+  private static final PayloadPool SHARED =
+      new PayloadPool(
+          task -> GlobalEventExecutor.INSTANCE.schedule(task, TRIM_SECONDS, TimeUnit.SECONDS));
+
+  private final Executor later;
+  private @Nullable HugePages pages;
+
+  // One bit for each slot.
+  private long lent;
+  private long usedSinceTrim;
+  private long resident;
+
+  /**
+   * @param later runs a task when memory that was not used since is no longer worth keeping
+   */
+  PayloadPool(Executor later) {
+    this.later = later;
+  }
+
+  /** An empty direct buffer with room for exactly so many bytes, which the caller releases. */
+  public static ByteBuf buffer(int bytes) {
+    return SHARED.take(bytes);
+  }
+
+  ByteBuf take(int bytes) {
+    ByteBuf slot = bytes >= SLOT_BYTES / 2 && bytes <= SLOT_BYTES ? lend(bytes) : null;
+    return slot == null
+        ? PooledByteBufAllocator.DEFAULT.directBuffer(bytes, bytes)
+        : Leaks.watched(slot);
+  }
+
+  private synchronized @Nullable ByteBuf lend(int bytes) {
+    if (pages == null) {
+      pages = HugePages.map(SLOTS / SLOTS_PER_PAGE);
+    }
+    int slot = Long.numberOfTrailingZeros(~lent); // the lowest, so that few pages are in use
+    if (pages == null || slot == SLOTS) {
+      return null;
+    }
+    long bit = 1L << slot;
+    ByteBuf buffer = new LentBuffer(pages.slice(slot * SLOT_BYTES, bytes), () -> returned(bit));
+    if (resident == 0) {
+      later.execute(this::trim);
+    }
+    lent |= bit;
+    usedSinceTrim |= bit;
+    resident |= bit;
+    return buffer.clear();
+  }
+
+  private synchronized void returned(long bit) {
+    lent &= ~bit;
+  }
+
+  /** Gives back the pages that nobody used since the last time. */
+  private synchronized void trim() {
+    for (int page = 0; pages != null && page < SLOTS / SLOTS_PER_PAGE; page++) {
+      long slots = ((1L << SLOTS_PER_PAGE) - 1) << (page * SLOTS_PER_PAGE);
+      if ((resident & slots) != 0 && (usedSinceTrim & slots) == 0) {
+        pages.giveBack(page);
+        resident &= ~slots;
+      }
+    }
+    usedSinceTrim = lent;
+    if (resident != 0) {
+      later.execute(this::trim);
+    }
+  }
+
+  /** Netty shows its leak detector only to allocators. */
+  private abstract static class Leaks extends AbstractByteBufAllocator {
+    static ByteBuf watched(ByteBuf buffer) {
+      return toLeakAwareBuffer(buffer);
+    }
+  }
+}

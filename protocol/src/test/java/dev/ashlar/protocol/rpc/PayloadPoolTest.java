@@ -1,0 +1,71 @@
+package dev.ashlar.protocol.rpc;
+
+import static dev.ashlar.protocol.rpc.PayloadPool.SLOT_BYTES;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.netty.buffer.ByteBuf;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** A slot has one owner, whose bytes stay; what nobody uses goes back to the system. */
+@EnabledOnOs(OS.LINUX)
+@ExtendWith(LeakCheck.class)
+class PayloadPoolTest {
+  private final Queue<Runnable> later = new ArrayDeque<>();
+  private final PayloadPool pool = new PayloadPool(later::add);
+
+  @Test
+  void aPieceLiesOnPagesAndHasItsExactSize() {
+    ByteBuf piece = pool.take(SLOT_BYTES - 3);
+    assertEquals(0, piece.readableBytes());
+    assertEquals(SLOT_BYTES - 3, piece.maxWritableBytes());
+    assertEquals(0, piece.nioBuffer(0, 1).alignmentOffset(0, HugePages.BYTES));
+    piece.release();
+  }
+
+  @Test
+  void bytesStayHoweverManyAreHeldAndForHoweverLong() {
+    List<ByteBuf> held = new ArrayList<>();
+    for (int i = 0; i < PayloadPool.SLOTS + 3; i++) {
+      held.add(pool.take(SLOT_BYTES).setInt(0, ~i).setInt(SLOT_BYTES - 4, ~i));
+    }
+    for (int i = 0; i < held.size(); i++) {
+      later.remove().run();
+      later.remove().run();
+      ByteBuf piece = held.get(i);
+      assertEquals(~i, piece.getInt(0));
+      assertEquals(~i, piece.getInt(SLOT_BYTES - 4));
+      if (i > 0) {
+        piece.release();
+      }
+    }
+    assertEquals(~0, held.getFirst().getInt(0), "Its neighbour on the page went long ago");
+    held.getFirst().release();
+  }
+
+  @Test
+  void memoryIsUsedAgainUntilNobodyWantedItForAWhile() {
+    pool.take(SLOT_BYTES).setInt(0, 7).release();
+    later.remove().run();
+    assertEquals(7, leftInASlot());
+    later.remove().run();
+    later.remove().run();
+    assertTrue(later.isEmpty(), "Nothing is left to look after");
+    assertEquals(0, leftInASlot());
+    assertEquals(1, later.size());
+  }
+
+  private int leftInASlot() {
+    ByteBuf piece = pool.take(SLOT_BYTES);
+    int left = piece.getInt(0);
+    piece.release();
+    return left;
+  }
+}
