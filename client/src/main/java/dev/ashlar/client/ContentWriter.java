@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ContentWriter implements AutoCloseable {
   /** Largest piece of a block in one request. */
-  private static final int LARGEST_PIECE = 1 << 20;
+  private static final int LARGEST_PIECE = PayloadPool.SLOT_BYTES;
 
   /** Chunks that may be under way at a time. */
   private static final int MOST_CHUNKS = 4;
@@ -102,6 +103,14 @@ final class ContentWriter implements AutoCloseable {
     return Math.max(
         (long) policy.m() * PiecePool.sizeFor(largestBatch * policy.cellBytes()),
         (long) policy.width() * PiecePool.sizeFor(policy.cellBytes()));
+  }
+
+  /**
+   * About so many bytes will follow. Who knows nothing begins with small batches, to hold little
+   * memory, and pays with more requests.
+   */
+  void expect(long bytes) {
+    nextStripes = Math.clamp(Math.ceilDiv(bytes, policy.stripeBytes()), 1, largestBatch);
   }
 
   /** Bytes of the file, those taken but not yet published included. */

@@ -67,6 +67,7 @@ final class PackWriter {
     }
     String policy = files.getFirst().options().policy();
     try (StagedContent pack = staged(files, policy)) {
+      pack.writer().expect(files.stream().mapToLong(SmallFile::bytes).sum());
       List<Placed> taken = new ArrayList<>();
       List<SmallFile> others = new ArrayList<>();
       long bytes = 0;

@@ -93,6 +93,7 @@ final class StagedContent implements AutoCloseable {
                 throw new AshlarException(
                     ErrorCode.INTERNAL, "A new file has no bytes to read again");
               });
+      writer.expect(expectedSize);
       return new StagedContent(services, name, opened, policy, writer);
     } catch (Throwable e) { // out of memory, too: the lease would be renewed for ever
       abandon(services, opened.attr().inode(), opened.epoch());

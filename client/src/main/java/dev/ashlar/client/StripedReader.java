@@ -24,7 +24,7 @@ final class StripedReader implements FileReader {
    */
   private record Extent(long from, long to, Layout layout, long start) {}
 
-  /** What a stream fetches ahead at first; it doubles with each read. */
+  /** What a stream fetches ahead at least; it doubles with each read. */
   private static final long FIRST_AHEAD = 256 << 10;
 
   private final ClientServices services;
@@ -168,7 +168,7 @@ final class StripedReader implements FileReader {
       }
       ContentStream continued = stream;
       if (continued == null) {
-        continued = stream(extent, offset, extent.to, FIRST_AHEAD);
+        continued = stream(extent, offset, extent.to, aheadFor(count));
         stream = continued;
       }
       boolean ok = false;
@@ -187,6 +187,13 @@ final class StripedReader implements FileReader {
     }
   }
 
+  /**
+   * A stream asks for half of this at a time: so a large read takes few requests from the start.
+   */
+  private long aheadFor(int count) {
+    return Math.min(Math.max(FIRST_AHEAD, 2L * count), services.config().readAheadBytes());
+  }
+
   private ContentStream stream(Extent extent, long from, long to, long ahead) {
     long shift = extent.start - extent.from;
     return new ContentStream(
@@ -202,7 +209,7 @@ final class StripedReader implements FileReader {
 
   private int readOnce(Extent extent, long offset, int count, ByteBuffer target)
       throws AshlarException {
-    try (ContentStream once = stream(extent, offset, offset + count, count)) {
+    try (ContentStream once = stream(extent, offset, offset + count, aheadFor(count))) {
       copy(once, count, target);
     }
     return count;

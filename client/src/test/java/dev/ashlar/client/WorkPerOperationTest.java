@@ -106,11 +106,16 @@ class WorkPerOperationTest {
     byte[] content = FakeCluster.bytes(1, LARGE);
     Attr attr = FakeCluster.put(fs, "f", content, StageOptions.DEFAULT.withExpectedSize(LARGE));
     assertEquals(2, commands());
-    assertTrue(writes() <= 72, "pieces of up to 512 KiB for each of 9 blocks: " + writes());
+    assertEquals(18, writes(), "two pieces of 1 MiB for each of 9 blocks");
     mark();
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
     assertEquals(1, cluster.state.count("GetLayout") - queries);
-    assertTrue(reads() <= 60, "reads: " + reads());
+    assertEquals(12, reads(), "two for each of 6 blocks");
+    mark();
+    try (FileReader reader = fs.reader(attr.inode())) {
+      assertEquals(LARGE / 2, reader.read(LARGE / 2, ByteBuffer.allocate(LARGE / 2)));
+    }
+    assertEquals(6, reads(), "also for one read into a buffer");
   }
 
   /** Cells and pieces are taken from a pool: what is left does not grow with the bytes. */

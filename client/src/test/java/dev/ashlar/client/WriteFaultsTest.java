@@ -381,7 +381,7 @@ class WriteFaultsTest {
         RpcClient toServers = new RpcClient("to-servers", Role.CHUNK_SERVER);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(
-                cluster.config(),
+                cluster.config().withPacking(0, 2),
                 RealWorld.INSTANCE,
                 toMasters,
                 (address, message, payload, timeout) -> {
@@ -402,7 +402,7 @@ class WriteFaultsTest {
       byte[] content = FakeCluster.bytes(1, (int) policy.chunkBytes());
       Attr attr;
       try (FileWriter writer =
-          fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT.withExpectedSize(content.length))) {
+          fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT)) { // no size, so batches grow
         int batch = policy.stripeBytes();
         for (int at = 0; at < content.length; at += batch) {
           batch = Math.min(content.length - at, Math.min(1 << 20, at + policy.stripeBytes()));

@@ -3,10 +3,32 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.Progress;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.GatheringByteChannel;
 import java.nio.channels.WritableByteChannel;
 
 /** A target whose bytes are counted as they arrive. Does not own the channel. */
-record CountedTarget(WritableByteChannel target, Progress progress) implements WritableByteChannel {
+record CountedTarget(WritableByteChannel target, Progress progress)
+    implements GatheringByteChannel {
+  @Override
+  public long write(ByteBuffer[] sources) throws IOException {
+    return write(sources, 0, sources.length);
+  }
+
+  @Override
+  public long write(ByteBuffer[] sources, int offset, int length) throws IOException {
+    if (target instanceof GatheringByteChannel gathering) {
+      long n = gathering.write(sources, offset, length);
+      progress.bytes(n);
+      return n;
+    }
+    for (int i = offset; i < offset + length; i++) {
+      if (sources[i].hasRemaining()) {
+        return write(sources[i]);
+      }
+    }
+    return 0;
+  }
+
   @Override
   public int write(ByteBuffer source) throws IOException {
     int n = target.write(source);

@@ -205,8 +205,8 @@ public final class Get implements AutoCloseable {
 
   private void whole(FileReader reader, String path, Path target, boolean keep) throws IOException {
     Attr attr = reader.attr();
-    boolean replaces = Files.isRegularFile(target, LinkOption.NOFOLLOW_LINKS);
-    int mode = replaces && !keep ? LocalAttributes.mode(target) : attr.mode();
+    boolean replaces = !keep && Files.isRegularFile(target, LinkOption.NOFOLLOW_LINKS);
+    int mode = replaces ? LocalAttributes.mode(target) : attr.mode();
     Path fresh = temporary.beside(target);
     try {
       // Created with the mode, the process's umask takes away from it what it always does.

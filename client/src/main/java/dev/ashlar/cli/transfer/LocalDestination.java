@@ -61,7 +61,8 @@ public record LocalDestination(Path path, boolean directory, boolean mustBeDirec
     if (OPEN_FILES.matches(target.toAbsolutePath().normalize())) {
       return null;
     }
-    if (!typed && Files.isSymbolicLink(target)) {
+    // Asked in this order, a free name costs one system call and no exception.
+    if (!typed && (!Files.exists(target) || Files.isSymbolicLink(target))) {
       return target;
     }
     if (Files.isDirectory(target)) {

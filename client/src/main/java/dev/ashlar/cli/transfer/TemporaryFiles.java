@@ -34,8 +34,11 @@ final class TemporaryFiles implements AutoCloseable {
     unfinished.remove(file);
   }
 
-  /** It is not wanted; removes what there is of it. */
+  /** It is not wanted; removes what there is of it, unless it is finished. */
   void discard(Path file) {
+    if (!unfinished.contains(file)) {
+      return;
+    }
     try {
       Files.deleteIfExists(file);
       unfinished.remove(file);
