@@ -29,7 +29,7 @@ public record RaftSettings(
   static final Duration TICK = Duration.ofMillis(200);
 
   /** For how long after the last read the lease is kept. */
-  static final Duration READING = Duration.ofSeconds(3);
+  static final Duration READING = Duration.ofSeconds(1);
 
   /** How often a leader proposes a tick otherwise. */
   static final Duration IDLE_TICK = Duration.ofSeconds(2);
