@@ -44,15 +44,15 @@ final class EmbeddedCluster implements AutoCloseable {
    *     the others go on without
    */
   static EmbeddedCluster start(
-      ClusterDirectory directory, Members members, boolean formed, Terminal terminal)
+      ClusterDirectory directory, List<Members.Member> members, boolean formed, Terminal terminal)
       throws IOException, InterruptedException {
     EmbeddedCluster cluster =
         new EmbeddedCluster(new PidFile(directory.pid(LocalCluster.EMBEDDED)));
     boolean started = false;
     try {
       cluster.pid.claim(); // a disk may take minutes to open, and whoever stops us must find us
-      cluster.startAll(members.masters(), formed, terminal);
-      cluster.startAll(members.servers(), formed, terminal);
+      cluster.startAll(members.stream().filter(Members.Member::master).toList(), formed, terminal);
+      cluster.startAll(members.stream().filter(m -> !m.master()).toList(), formed, terminal);
       started = true;
       return cluster;
     } finally {

@@ -17,7 +17,7 @@ final class JavaCommand {
           "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED");
 
   /** Much memory is better left to the page cache. */
-  private static final List<String> SERVER =
+  private static final List<String> COMMON =
       List.of(
           "-XX:+UseSerialGC",
           "-Xlog:disable",
@@ -27,12 +27,14 @@ final class JavaCommand {
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0", // the cache's pages stay shared between processes
           "-XX:TrimNativeHeapInterval=10000", // else what a compiler took once is kept for good
+          "-XX:-AOTReplayTraining", // compiling what another run found hot delays a start
+          "-XX:+UseTransparentHugePages", // for heap and code: a tenth less CPU for small requests
           "-Xss512k");
 
   /** Where the start script keeps the caches of classes. */
   private static final String CACHES = "ashlar.caches";
 
-  private static final String TABLES = "-Dashlar.erasure.kernel=scalar";
+  private static final String SCALAR = "-Dashlar.erasure.kernel=scalar";
 
   /** MiB of the old generation at the start: a JVM whose cache's objects do not fit ends. */
   private static final int CACHED_OBJECTS = 16;
@@ -40,8 +42,8 @@ final class JavaCommand {
   private static final Path SETSID = Path.of("/usr/bin/setsid");
 
   /**
-   * What a process is for, and so how it is compiled. The start script records a cache of classes
-   * for each (of this name, ending in .aot), with the same flags.
+   * What a process is for, and so how it is compiled. A {@link Rehearsal} records a cache of
+   * classes for each.
    */
   enum Kind {
     /** Clients within: with vector code, which keeps the JVM from archiving its modules. */
@@ -53,8 +55,10 @@ final class JavaCommand {
     /**
      * What costs a chunk server time is the kernel, checksums and copying, none of which gets
      * faster by the second compiler; its work costs more than it gives back, in time and in memory.
-     * Vector code would need it, so rebuilding runs on tables.
+     * Vector code would need it, so rebuilding runs on the scalar kernel.
      */
+    SERVER,
+    /** A short command. */
     LIGHT;
 
     private List<String> flags() {
@@ -65,28 +69,31 @@ final class JavaCommand {
                 "--add-opens=java.base/java.io=ALL-UNNAMED"); // as the cache was made with
         case MASTER ->
             List.of(
-                TABLES,
+                SCALAR,
                 // A third of a master's first minute goes to the second compiler, most of it for
                 // what was put into one another; the code is as fast with less of that.
                 "-XX:InlineSmallCode=1000",
                 "-XX:FreqInlineSize=100",
                 "-Dio.netty.allocator.maxOrder=7"); // messages are small: memory by 1 MiB
-        case LIGHT ->
+        case LIGHT -> List.of("-XX:TieredStopAtLevel=1", SCALAR);
+        case SERVER ->
             List.of(
                 "-XX:TieredStopAtLevel=1",
-                "-XX:+UnlockDiagnosticVMOptions",
-                "-XX:-AOTReplayTraining", // compiling what a long run found hot delays a start
+
                 // A server takes few pieces a second: by the usual counts it would interpret what
                 // it does for them for gigabytes. For all code, a start would cost a fifth more.
                 "-XX:CompileCommand=quiet",
                 "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.*::*,0.1",
                 "-XX:CompileCommand=CompileThresholdScaling,io.netty.*::*,0.1",
-                TABLES);
+                // Making stubs for LMDB is a fifth of a start, for a few calls a block.
+                "-Djnr.ffi.asm.enabled=false",
+                SCALAR);
       };
     }
 
-    private String cache() {
-      return name().toLowerCase(Locale.ROOT) + ".aot";
+    /** Its cache of classes in this directory. */
+    Path cache(Path dir) {
+      return dir.resolve(name().toLowerCase(Locale.ROOT) + ".aot");
     }
   }
 
@@ -109,13 +116,10 @@ final class JavaCommand {
     if (Files.isExecutable(SETSID)) {
       command.add(SETSID.toString());
     }
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(kind.flags());
-    command.addAll(FLAGS);
-    command.addAll(SERVER);
+    command.addAll(java(kind));
     String caches = System.getProperty(CACHES);
     if (caches != null) {
-      Path cache = Path.of(caches, kind.cache());
+      Path cache = kind.cache(Path.of(caches));
       if (Files.isReadable(cache)) {
         command.add("-XX:AOTCache=" + cache);
       }
@@ -126,6 +130,27 @@ final class JavaCommand {
     command.add("-Xmn" + memory.young + "m");
     command.add("-XX:MaxDirectMemorySize=" + memory.direct + "m");
     command.add("-XX:+ExitOnOutOfMemoryError");
+    return withProgram(command, arguments);
+  }
+
+  /** A process that leaves its kind's cache of classes in {@code dir} when it ends. */
+  static List<String> recording(Kind kind, Path dir, List<String> arguments) {
+    List<String> command = java(kind);
+    command.add("-XX:AOTCacheOutput=" + kind.cache(dir));
+    command.add("-Xmx512m"); // a cache suits only heaps with the same size of pointers
+    return withProgram(command, arguments);
+  }
+
+  private static List<String> java(Kind kind) {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(kind.flags());
+    command.addAll(FLAGS);
+    command.addAll(COMMON);
+    return command;
+  }
+
+  private static List<String> withProgram(List<String> command, List<String> arguments) {
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(arguments);
     return command;

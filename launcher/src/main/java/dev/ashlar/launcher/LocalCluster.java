@@ -234,7 +234,7 @@ final class LocalCluster {
     }
     Logs.toFile(directory.log(EMBEDDED), Serving.LOG_BYTES);
     EmbeddedCluster embedded =
-        EmbeddedCluster.start(directory, members(), settings.formed(), terminal);
+        EmbeddedCluster.start(directory, members().all(), settings.formed(), terminal);
     boolean started = false;
     try {
       ready(Map.of());
@@ -276,7 +276,7 @@ final class LocalCluster {
   int serveInBackground() throws IOException, InterruptedException {
     Logs.toFile(directory.log(EMBEDDED), Serving.LOG_BYTES);
     EmbeddedCluster embedded =
-        EmbeddedCluster.start(directory, members(), settings.formed(), terminal);
+        EmbeddedCluster.start(directory, members().all(), settings.formed(), terminal);
     Serving.untilStopped(embedded::close);
     return ExitCode.GOOD;
   }

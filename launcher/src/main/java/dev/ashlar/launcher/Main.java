@@ -24,6 +24,7 @@ public final class Main {
 
   /** Runs the command that the arguments name. */
   public static void main(String[] arguments) {
+    NettyDefaults.apply();
     System.exit(run(arguments));
   }
 
@@ -35,8 +36,13 @@ public final class Main {
         Terminal.ofProcess(
             err, Boolean.getBoolean("ashlar.tty.out"), Boolean.getBoolean("ashlar.tty.err"));
     if (arguments.length > 0 && arguments[0].equals(Rehearsal.COMMAND)) {
-      return Rehearsal.run(terminal);
+      return Rehearsal.run(List.of(arguments).subList(1, arguments.length), terminal);
     }
+    return program(terminal).run(arguments);
+  }
+
+  /** With all commands. */
+  static Program program(Terminal terminal) {
     List<Program.Section> sections = new ArrayList<>();
     sections.add(
         new Program.Section(
@@ -49,7 +55,7 @@ public final class Main {
         new Program.Section(
             "Test Ashlar itself",
             List.of(new SimulateCommand(), new TortureCommand(Members::process))));
-    return new Program(sections, terminal, VERSION).run(arguments);
+    return new Program(sections, terminal, VERSION);
   }
 
   /**

@@ -102,6 +102,11 @@ record Members(ClusterDirectory directory, ClusterSettings settings) {
 
   /** The command line of a process of its own for it. */
   List<String> process(Member m) {
+    return process(m.master, arguments(m));
+  }
+
+  /** What it is told in a process of its own. */
+  List<String> arguments(Member m) {
     List<String> arguments = new ArrayList<>(m.arguments);
     arguments.addAll(
         List.of(
@@ -109,13 +114,13 @@ record Members(ClusterDirectory directory, ClusterSettings settings) {
             directory.pid(m.name).toString(),
             "--log",
             directory.log(m.name).toString()));
-    return process(m.master, arguments);
+    return arguments;
   }
 
   /** The command line of a process for one server, with the memory that suits a small cluster. */
   static List<String> process(boolean master, List<String> arguments) {
     return master
         ? JavaCommand.server(Kind.MASTER, MASTER, arguments)
-        : JavaCommand.server(Kind.LIGHT, CHUNK_SERVER, arguments);
+        : JavaCommand.server(Kind.SERVER, CHUNK_SERVER, arguments);
   }
 }

@@ -1,39 +1,56 @@
 package dev.ashlar.launcher;
 
 import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.command.ClientCommands;
+import dev.ashlar.launcher.JavaCommand.Kind;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.io.PrintStream;
-import java.nio.channels.Channels;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
 /**
- * A run through everything, on a small cluster in a temporary directory, that the start script has
- * the JVM watch once: which classes are needed is recorded, and later starts are faster. What it
- * does does not matter as long as it touches what people use.
+ * A run through everything on a small cluster in a temporary directory, from which the JVM records
+ * its caches of classes (JEP 483). A JVM loads all that is in its cache at the start, so each
+ * {@link Kind} of process gets its own: one master, one chunk server and the commands run in
+ * processes for themselves. The other servers run in this one, which the start script has recorded.
  */
-final class Rehearsal {
+final class Rehearsal implements AutoCloseable {
   static final String COMMAND = "rehearse";
+  private static final int MASTERS = 3;
   private static final int SERVERS = 3;
-  private static final int FILE_BYTES = 3 << 20;
+  private static final Duration PATIENCE = Duration.ofSeconds(90);
 
-  private Rehearsal() {}
+  private final Path caches;
+  private final ClusterDirectory directory;
+  private final List<Process> processes = new ArrayList<>();
 
-  static int run(Terminal terminal) {
+  private Rehearsal(Path caches) throws IOException {
+    this.caches = caches;
+    this.directory = new ClusterDirectory(Files.createTempDirectory(caches, "rehearsal"));
+  }
+
+  /**
+   * @param arguments the directory for the caches; for the process that plays the commands, a
+   *     scratch directory and the cluster's address
+   */
+  static int run(List<String> arguments, Terminal terminal) {
     try {
-      Path dir = Files.createTempDirectory("ashlar-rehearsal");
-      try {
-        return play(dir, terminal);
-      } finally {
-        Trees.delete(dir);
+      switch (arguments.size()) {
+        case 1 -> {
+          try (Rehearsal rehearsal = new Rehearsal(Path.of(arguments.getFirst()))) {
+            rehearsal.play(terminal);
+          }
+        }
+        case 2 -> Scenes.play(arguments.getLast(), Path.of(arguments.getFirst()), terminal);
+        default -> throw new FailedException("Name the directory for the caches of classes");
       }
+      return ExitCode.GOOD;
     } catch (IOException e) {
       terminal.err().println("ashlar rehearse: " + Program.explain(e));
       return ExitCode.FAILED;
@@ -43,12 +60,11 @@ final class Rehearsal {
     }
   }
 
-  private static int play(Path dir, Terminal terminal) throws IOException, InterruptedException {
-    ClusterDirectory directory = new ClusterDirectory(dir.resolve("cluster"));
+  private void play(Terminal terminal) throws IOException, InterruptedException {
     directory.make();
     ClusterSettings settings =
         new ClusterSettings(
-            ClusterSettings.firstNames(1),
+            ClusterSettings.firstNames(MASTERS),
             SERVERS,
             1,
             "rs-2-1",
@@ -57,54 +73,61 @@ final class Rehearsal {
             UpCommand.DOWN_AFTER,
             ServerSettings.DEFAULT,
             false);
-    settings.store(directory.settings());
     Logs.toFile(directory.log(LocalCluster.EMBEDDED), Serving.LOG_BYTES);
-    Path file = dir.resolve("file");
-    Files.write(file, new byte[FILE_BYTES]);
-    try (EmbeddedCluster _ =
-        EmbeddedCluster.start(directory, new Members(directory, settings), false, terminal)) {
-      Readiness.await(settings, () -> "");
-      Program program = new Program(ClientCommands.sections(), silent(settings), Main.VERSION);
-      List<List<String>> scenes =
-          List.of(
-              List.of("help"),
-              List.of("status"),
-              List.of("mkdir", "-p", "/a/b"),
-              List.of("put", file.toString(), "/a/f"),
-              List.of("put", "-r", directory.root().resolve("pids").toString(), "/a"),
-              List.of("get", "/a/f", dir.resolve("back").toString()),
-              List.of("cat", "/a/f"),
-              List.of("ls", "-l", "-R"),
-              List.of("stat", "/a/f"),
-              List.of("du"),
-              List.of("df", "-h"),
-              List.of("mv", "/a/f", "/a/b"),
-              List.of("fsck", "--verify"),
-              List.of("wait-healthy"),
-              List.of("status", "--json"),
-              List.of("rm", "-r", "/a"));
-      for (List<String> scene : scenes) {
-        int code = program.run(scene.toArray(String[]::new));
-        if (code != ExitCode.GOOD) {
-          terminal
-              .err()
-              .println("ashlar rehearse: " + String.join(" ", scene) + " ended with " + code);
-        }
-      }
+    Members members = new Members(directory, settings);
+    Members.Member master = members.masters().getFirst();
+    Members.Member server = members.servers().getFirst();
+    Process masterProcess = record(Kind.MASTER, members.arguments(master));
+    Process serverProcess = record(Kind.SERVER, members.arguments(server));
+    List<Members.Member> others =
+        members.all().stream().filter(m -> !m.equals(master) && !m.equals(server)).toList();
+    try (EmbeddedCluster _ = EmbeddedCluster.start(directory, others, false, terminal)) {
+      Readiness.await(
+          settings,
+          () -> masterProcess.isAlive() && serverProcess.isAlive() ? "" : "A server has ended");
+      // The recorded master first follows, then leads.
+      lead(members.masters().getLast(), settings, terminal);
+      Scenes.play(settings.address(), directory.root(), terminal);
+      lead(master, settings, terminal);
+      keep(
+          Kind.LIGHT,
+          record(Kind.LIGHT, List.of(COMMAND, directory.root().toString(), settings.address())));
+      masterProcess.destroy();
+      serverProcess.destroy();
     }
-    return ExitCode.GOOD;
+    keep(Kind.MASTER, masterProcess);
+    keep(Kind.SERVER, serverProcess);
   }
 
-  private static Terminal silent(ClusterSettings settings) {
-    OutputStream nowhere = OutputStream.nullOutputStream();
-    PrintStream text = new PrintStream(nowhere, false, StandardCharsets.UTF_8);
-    return new Terminal(
-        System.in,
-        text,
-        Channels.newChannel(nowhere),
-        text,
-        false,
-        false,
-        Map.of("ASHLAR_CLUSTER", settings.address()));
+  /** If it fails, some classes are missing from a cache, and nothing worse. */
+  private static void lead(Members.Member master, ClusterSettings settings, Terminal terminal) {
+    String[] command = {"masters", "transfer", master.name(), "--cluster", settings.address()};
+    var _ = Main.program(terminal).run(command);
+  }
+
+  private Process record(Kind kind, List<String> arguments) throws IOException {
+    Process process =
+        new ProcessBuilder(JavaCommand.recording(kind, directory.root(), arguments))
+            .inheritIO()
+            .start();
+    processes.add(process);
+    return process;
+  }
+
+  /** A cache is written as its process ends, and gets its place only if it is whole. */
+  private void keep(Kind kind, Process process) throws IOException, InterruptedException {
+    if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS) || process.exitValue() != 0) {
+      throw new FailedException(kind.cache(caches) + " could not be recorded");
+    }
+    Files.move(kind.cache(directory.root()), kind.cache(caches), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  @Override
+  public void close() throws IOException {
+    for (Process process : processes) {
+      process.descendants().forEach(ProcessHandle::destroyForcibly); // the JVM that writes a cache
+      process.destroyForcibly();
+    }
+    Trees.delete(directory.root());
   }
 }

@@ -37,6 +37,16 @@ class JavaCommandTest {
     }
   }
 
+  /** The compiler says nothing if there is no such class, and a put takes a third more CPU. */
+  @Test
+  void theLoopsThatTheScriptNamesExist() throws Exception {
+    Matcher m =
+        Pattern.compile("Scaling,([\\w.]+)::")
+            .matcher(Files.readString(ROOT.resolve("bin/ashlar")));
+    assertTrue(m.find());
+    assertEquals("dev.ashlar.erasure", Class.forName(m.group(1)).getPackageName());
+  }
+
   /** Runs the script with a program in place of java that tells its arguments. */
   @Test
   void aServerWithoutMemoryEndsHoweverItWasStarted(@TempDir Path dir) throws Exception {

@@ -3,6 +3,7 @@ package dev.ashlar.protocol;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
@@ -11,7 +12,7 @@ import java.util.stream.Stream;
  * system's directory for temporary files. Mapped code needs no name (Linux).
  */
 public final class LmdbLibrary {
-  private static final String LOADER = "org.lmdbjava.Library";
+
   private static final String EXTRACT_TO = "lmdbjava.extract.dir";
 
   private static boolean loaded;
@@ -26,10 +27,12 @@ public final class LmdbLibrary {
     Path directory = Files.createTempDirectory("ashlar-lmdb-");
     System.setProperty(EXTRACT_TO, directory.toString());
     try {
-      Class.forName(LOADER);
+      // Without generated stubs the library is opened only by the first call.
+      Class.forName("org.lmdbjava.Meta").getMethod("version").invoke(null);
       loaded = true;
-    } catch (ClassNotFoundException e) {
-      throw new IOException("lmdbjava is not on the class path", e);
+    } catch (ReflectiveOperationException e) {
+      throw new IOException(
+          "LMDB cannot be loaded: " + Objects.requireNonNullElse(e.getCause(), e), e);
     } finally {
       delete(directory);
     }

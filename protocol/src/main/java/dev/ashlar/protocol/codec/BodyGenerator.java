@@ -78,7 +78,9 @@ final class BodyGenerator {
     BodyGenerator generator = new BodyGenerator(type);
     try {
       ClassDesc name = ClassDesc.of(type.getPackageName(), type.getSimpleName() + "Body");
-      byte[] code = ClassFile.of().build(name, generator::describe);
+      // Without a branch there is no need of stack maps, which are most of the work.
+      byte[] code =
+          ClassFile.of(ClassFile.StackMapsOption.DROP_STACK_MAPS).build(name, generator::describe);
       MethodHandles.Lookup home = MethodHandles.privateLookupIn(type, MethodHandles.lookup());
       Class<?> body =
           home.defineHiddenClassWithClassData(
