@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -81,9 +82,11 @@ final class BenchCluster implements AutoCloseable {
     return Processes.running(dir).values().stream().map(ProcessHandle::pid).toList();
   }
 
-  /** SIGKILL. */
-  void kill(String name) throws IOException {
-    process(name).destroyForcibly();
+  /** SIGKILL; completes when the process is gone, and its ports are free. */
+  CompletableFuture<?> kill(String name) throws IOException {
+    ProcessHandle process = process(name);
+    process.destroyForcibly();
+    return process.onExit().orTimeout(COMMAND_SECONDS, TimeUnit.SECONDS);
   }
 
   /** STOP or CONT. */

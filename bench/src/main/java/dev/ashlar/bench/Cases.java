@@ -10,10 +10,10 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -37,10 +37,14 @@ final class Cases {
 
   private static final int LIST_SIZE = 500;
 
+  /** Else reads with all servers, which come first, would seem slower than they are. */
+  private static final int WARMING_GETS = 10;
+
   private final Settings settings;
   private final BenchCluster cluster;
   private final Consumer<Result> out;
   private final Path source;
+  private boolean hasBig;
 
   Cases(Settings settings, BenchCluster cluster, Consumer<Result> out, Path source) {
     this.settings = settings;
@@ -72,38 +76,40 @@ final class Cases {
   }
 
   private interface Work {
-    void run() throws IOException;
+    void run(Flow flow) throws IOException;
   }
 
-  /** MB/s and CPU of work in this process on the large file. */
+  /** MB/s and CPU of work in this process on large files; latencies are those of a MiB. */
   private void large(String name, Work work) throws IOException {
     Usage servers = clusterUsage();
     Usage own = Usage.own();
-    long start = System.nanoTime();
-    work.run();
-    double seconds = (System.nanoTime() - start) / 1e9;
-    report(name, seconds, Usage.own().since(own).cpuSeconds(), clusterUsage().since(servers));
+    Flow flow = new Flow();
+    work.run(flow);
+    Times times = flow.end();
+    double cpu = Usage.own().since(own).cpuSeconds();
+    out.accept(times.percentilesInto(moved(name, flow.bytes(), times.seconds(), cpu, servers)));
   }
 
   private void largeByCommand(String name, String... arguments) throws IOException {
     Usage servers = clusterUsage();
     Timed timed = cluster.run(arguments);
-    report(name, timed.wallSeconds(), timed.cpuSeconds(), clusterUsage().since(servers));
+    out.accept(moved(name, settings.bytes(), timed.wallSeconds(), timed.cpuSeconds(), servers));
   }
 
-  private void report(String name, double seconds, double clientCpu, Usage servers) {
-    double gib = settings.bytes() / GIB;
-    out.accept(
-        Result.of(name)
-            .with("MB/s", settings.bytes() / 1e6 / seconds)
-            .with("s", seconds)
-            .with("cpu-s/GiB", (clientCpu + servers.cpuSeconds()) / gib)
-            .with("client-cpu-s", clientCpu)
-            .with("servers-cpu-s", servers.cpuSeconds())
-            .with("wire-MiB", servers.wireBytes() / MIB)
-            .with("written-MiB", servers.disk().writtenBytes() / MIB)
-            .with("flushes", (double) servers.disk().flushes())
-            .with("servers-rss-MiB", servers.residentBytes() / MIB));
+  private Result moved(String name, long bytes, double seconds, double clientCpu, Usage before)
+      throws IOException {
+    Usage servers = clusterUsage().since(before);
+    double gib = bytes / GIB;
+    return Result.of(name)
+        .with("MB/s", bytes / 1e6 / seconds)
+        .with("s", seconds)
+        .with("cpu-s/GiB", (clientCpu + servers.cpuSeconds()) / gib)
+        .with("client-cpu-s", clientCpu)
+        .with("servers-cpu-s", servers.cpuSeconds())
+        .with("wire-MiB", servers.wireBytes() / MIB)
+        .with("written-MiB", servers.disk().writtenBytes() / MIB)
+        .with("flushes", (double) servers.disk().flushes())
+        .with("servers-rss-MiB", servers.residentBytes() / MIB);
   }
 
   void put() throws IOException {
@@ -113,39 +119,45 @@ final class Cases {
     try (AshlarFileSystem files = connect()) {
       for (int i = 0; i <= settings.repeat(); i++) {
         String name = "warm-" + i;
-        large(i == 0 ? "put in process, cold" : "put in process, warm", () -> putOnce(files, name));
-        files.unlink(Attr.ROOT, name);
+        large(
+            i == 0 ? "put in process, cold" : "put in process, warm",
+            flow -> putOnce(files, name, settings.bytes(), flow));
       }
     }
   }
 
-  private void putOnce(AshlarFileSystem files, String name) throws IOException {
+  private Attr putOnce(AshlarFileSystem files, String name, long bytes, Flow flow)
+      throws IOException {
     try (FileChannel in = FileChannel.open(source);
         FileWriter writer =
-            files.stage(Attr.ROOT, name, StageOptions.DEFAULT.withExpectedSize(settings.bytes()))) {
-      writer.transferFrom(in);
-      writer.commit();
+            files.stage(Attr.ROOT, name, StageOptions.DEFAULT.withExpectedSize(bytes))) {
+      for (long left = bytes; left > 0; left -= 1 << 20) {
+        flow.passed(writer.transferFrom(in, Math.min(left, 1 << 20)));
+      }
+      return writer.commit();
     }
   }
 
   /** Puts the large file; answers its name in the root. */
   String needBig() throws IOException {
-    String name = "big-0";
-    try (AshlarFileSystem files = connect()) {
-      putOnce(files, name);
+    if (!hasBig) { // else deleting the old one would be measured with what follows
+      try (AshlarFileSystem files = connect()) {
+        putOnce(files, "big", settings.bytes(), new Flow());
+      }
+      hasBig = true;
     }
-    return name;
+    return "big";
   }
 
   void get() throws IOException {
     needBig();
     for (int i = 0; i < settings.repeat(); i++) {
       dropCaches();
-      largeByCommand("get by command, cold", "get", "/big-0", "-");
-      largeByCommand("get by command, warm", "get", "/big-0", "-");
+      largeByCommand("get by command, cold", "get", "/big", "-");
+      largeByCommand("get by command, warm", "get", "/big", "-");
     }
     Path target = settings.dir().resolveSibling("ashlar-bench-got");
-    largeByCommand("get by command, to a file", "get", "/big-0", target.toString());
+    largeByCommand("get by command, to a file", "get", "/big", target.toString());
     if (Files.mismatch(source, target) >= 0) {
       throw new IOException("What was read is not what was written");
     }
@@ -156,40 +168,21 @@ final class Cases {
   private void getInProcess(String name, int repeat) throws IOException {
     try (AshlarFileSystem files = connect()) {
       for (int i = 0; i <= repeat; i++) {
-        large(name + (i == 0 ? ", cold" : ", warm"), () -> getOnce(files, "big-0"));
+        large(name + (i == 0 ? ", cold" : ", warm"), flow -> getLarge(files, "/big", flow));
       }
     }
   }
 
-  private void getOnce(AshlarFileSystem files, String name) throws IOException {
-    try (FileReader reader = files.reader("/" + name)) {
-      Counting sink = new Counting();
-      reader.transferTo(sink);
-      if (sink.bytes != settings.bytes()) {
-        throw new IOException("Read " + sink.bytes + " of " + settings.bytes() + " bytes");
+  /** As many bytes as the large file has: a shorter one again and again. */
+  private void getLarge(AshlarFileSystem files, String path, Flow flow) throws IOException {
+    while (flow.bytes() < settings.bytes()) {
+      try (FileReader reader = files.reader(path)) {
+        long read = reader.transferTo(flow);
+        if (read != reader.size()) {
+          throw new IOException("Read " + read + " of " + reader.size() + " bytes");
+        }
       }
     }
-  }
-
-  /** Takes everything, keeps the count. */
-  private static final class Counting implements WritableByteChannel {
-    private long bytes;
-
-    @Override
-    public int write(ByteBuffer source) {
-      int count = source.remaining();
-      source.position(source.limit());
-      bytes += count;
-      return count;
-    }
-
-    @Override
-    public boolean isOpen() {
-      return true;
-    }
-
-    @Override
-    public void close() {}
   }
 
   private static void dropCaches() {
@@ -243,12 +236,11 @@ final class Cases {
             case "get" -> cluster.run("get", "-r", "/tree", tree + "-got");
             default -> cluster.run("rm", "-r", "/tree");
           };
-      double cpu = timed.cpuSeconds() + clusterUsage().since(servers).cpuSeconds();
-      out.accept(
+      Result rate =
           Result.of(command + " -r, " + files + " of 16 KiB")
               .with("per-s", files / timed.wallSeconds())
-              .with("s", timed.wallSeconds())
-              .with("cpu-ms/file", cpu * 1000 / files));
+              .with("s", timed.wallSeconds());
+      out.accept(clusterUsage().since(servers).each(rate, "file", files, timed.cpuSeconds()));
     }
     deleteTree(tree);
     deleteTree(Path.of(tree + "-got"));
@@ -328,17 +320,49 @@ final class Cases {
     return each(name, times, "op", own, servers);
   }
 
+  /**
+   * A lost server has data of some chunks of the large file only. So there is also a file of one
+   * chunk, and it is the servers of its first data blocks that are killed.
+   */
   void degraded() throws IOException {
     needBig();
-    getInProcess("get, all servers", settings.repeat());
-    int most = Math.min(3, Policy.parse(settings.policy()).m());
-    for (int lost = 1; lost <= most; lost++) {
-      cluster.kill("server-" + lost);
-      getInProcess("get, " + lost + " servers lost", settings.repeat());
-      largeByCommand("get by command, " + lost + " lost", "get", "/big-0", "-");
+    Policy policy = Policy.parse(settings.policy());
+    try (AshlarFileSystem files = connect()) {
+      Attr chunk =
+          putOnce(files, "chunk", Math.min(settings.bytes(), policy.chunkBytes()), new Flow());
+      List<String> servers = serversOf(files, chunk);
+      for (int i = 0; i < WARMING_GETS; i++) {
+        getLarge(files, "/big", new Flow());
+      }
+      for (int lost = 0; lost <= Math.min(3, Math.min(policy.k(), policy.m())); lost++) {
+        if (lost > 0) {
+          cluster.kill(servers.get(lost - 1));
+        }
+        for (int i = 0; i < settings.repeat(); i++) {
+          large("get, " + lost + " servers lost", flow -> getLarge(files, "/big", flow));
+          large("get, " + lost + " data blocks lost", flow -> getLarge(files, "/chunk", flow));
+        }
+        largeByCommand("get by command, " + lost + " servers lost", "get", "/big", "-");
+      }
     }
     cluster.up();
     cluster.run("wait-healthy", "--timeout", "120s");
+  }
+
+  /** Names of those with the blocks of a file's first chunk, by index. */
+  private static List<String> serversOf(AshlarFileSystem files, Attr file) throws IOException {
+    List<ClusterStatus.Disk> disks = files.status().disks();
+    return files
+        .scanFiles(ScanFiles.of(file.inode()))
+        .files()
+        .getFirst()
+        .chunks()
+        .getFirst()
+        .blocks()
+        .stream()
+        .flatMap(block -> disks.stream().filter(disk -> disk.id() == block.disk()))
+        .map(ClusterStatus.Disk::server)
+        .toList();
   }
 
   void rebuild() throws IOException {
@@ -351,7 +375,7 @@ final class Cases {
               .findFirst()
               .orElseThrow();
       Usage usage = clusterUsage();
-      cluster.kill("server-1");
+      cluster.kill("server-1").join();
       cluster.destroyDisk(1);
       long start = System.nanoTime();
       cluster.up();
@@ -378,15 +402,10 @@ final class Cases {
       }
       double seconds = (System.nanoTime() - first) / 1e9;
       out.accept(
-          Result.of("rebuild of a lost disk")
-              .with("MB/s", lost.usedBytes() / 1e6 / seconds)
-              .with("s", seconds)
+          moved("rebuild of a lost disk", lost.usedBytes(), seconds, 0, usage)
               .with("from-kill-s", (System.nanoTime() - start) / 1e9)
               .with("lost-MiB", lost.usedBytes() / MIB)
-              .with("peak-MB/s", rates.stream().mapToDouble(d -> d).max().orElse(0))
-              .with(
-                  "cpu-s/GiB",
-                  clusterUsage().since(usage).cpuSeconds() / (lost.usedBytes() / GIB)));
+              .with("peak-MB/s", rates.stream().mapToDouble(d -> d).max().orElse(0)));
     }
   }
 

@@ -85,6 +85,7 @@ public class CodecBenchmark {
   private MemorySegment[] parity;
   private boolean[] lostOne;
   private boolean[] lostMost;
+  private final int[] one = {0};
   private int[] most;
   private ByteBuffer[] buffers;
   private final CRC32C crc = new CRC32C();
@@ -161,7 +162,7 @@ public class CodecBenchmark {
   /** A degraded read: one data shard from the others. */
   @Benchmark
   public void rebuildOne(Coded coded) {
-    erasure.reconstruct(shards, lostOne, new int[] {0}, cell);
+    erasure.reconstruct(shards, lostOne, one, cell);
     count(coded);
   }
 

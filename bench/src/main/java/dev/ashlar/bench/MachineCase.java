@@ -3,6 +3,8 @@ package dev.ashlar.bench;
 import dev.ashlar.bench.Parallel.Times;
 import dev.ashlar.chunkserver.store.DirectOption;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.rpc.PayloadPool;
+import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +18,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -161,14 +164,18 @@ final class MachineCase {
   }
 
   private void writes(Path file) throws IOException {
-    ByteBuffer from =
-        ByteBuffer.allocateDirect(PIECE + ALIGNMENT).alignedSlice(ALIGNMENT).slice(0, PIECE);
+    byte[] content = new byte[PIECE];
+    new Random(3).nextBytes(content);
+    ByteBuf piece = PayloadPool.buffer(PIECE).writeBytes(content); // as a chunk server has it
+    ByteBuffer from = piece.nioBuffer();
     try (FileChannel channel =
         FileChannel.open(file, StandardOpenOption.WRITE, DirectOption.get())) {
       for (long done = 0; done < settings.bytes(); ) {
         done += channel.write(from.clear());
       }
       channel.force(false);
+    } finally {
+      piece.release();
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.launcher.NettyDefaults;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,6 +62,7 @@ public final class Main {
     } else if (Set.copyOf(Arrays.asList(arguments)).contains("--help")) {
       System.out.print(USAGE);
     } else {
+      NettyDefaults.apply();
       System.exit(measure(arguments));
     }
   }

@@ -38,8 +38,11 @@ final class Parallel {
     }
 
     Result into(Result r) {
-      return r.with("per-s", perSecond())
-          .with("p50-ms", percentileMs(50))
+      return percentilesInto(r.with("per-s", perSecond()));
+    }
+
+    Result percentilesInto(Result r) {
+      return r.with("p50-ms", percentileMs(50))
           .with("p99-ms", percentileMs(99))
           .with("p99.9-ms", percentileMs(99.9));
     }

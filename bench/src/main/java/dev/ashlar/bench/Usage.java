@@ -136,7 +136,11 @@ record Usage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
    * @param what the operation, for the names of the figures
    */
   Result each(Result r, String what, int count, Usage client) {
-    return r.with("cpu-ms/" + what, (cpuSeconds() + client.cpuSeconds()) * 1000 / count)
+    return each(r, what, count, client.cpuSeconds());
+  }
+
+  Result each(Result r, String what, int count, double clientCpuSeconds) {
+    return r.with("cpu-ms/" + what, (cpuSeconds() + clientCpuSeconds) * 1000 / count)
         .with("wire-KiB/" + what, wireBytes / 1024.0 / count)
         .with("written-KiB/" + what, disk.writtenBytes / 1024.0 / count)
         .with("flushes/" + what, (double) disk.flushes / count);

@@ -1,0 +1,52 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.bench.Parallel.Times;
+import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
+import java.util.stream.LongStream;
+
+/** Counts the bytes of a stream, and takes the time of each MiB. For one thread. */
+final class Flow implements WritableByteChannel {
+  private static final int MIB = 1 << 20;
+
+  private final LongStream.Builder nanos = LongStream.builder();
+  private final long startNs = System.nanoTime();
+  private long lastNs = startNs;
+  private long bytes;
+
+  /** So many more have passed. */
+  void passed(long count) {
+    for (long mib = bytes / MIB; mib < (bytes + count) / MIB; mib++) {
+      long now = System.nanoTime();
+      nanos.add(now - lastNs);
+      lastNs = now;
+    }
+    bytes += count;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  /** Once, at the end. */
+  Times end() {
+    return new Times((System.nanoTime() - startNs) / 1e9, nanos.build().sorted().toArray());
+  }
+
+  /** Takes everything, and looks at nothing. */
+  @Override
+  public int write(ByteBuffer source) {
+    int count = source.remaining();
+    source.position(source.limit());
+    passed(count);
+    return count;
+  }
+
+  @Override
+  public boolean isOpen() {
+    return true;
+  }
+
+  @Override
+  public void close() {}
+}
