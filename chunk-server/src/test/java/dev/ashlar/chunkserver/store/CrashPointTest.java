@@ -1,8 +1,10 @@
 package dev.ashlar.chunkserver.store;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,6 +53,9 @@ class CrashPointTest {
     try {
       CrashScript script = new CrashScript(kind, seed);
       scenario.run(script);
+      if (scenario != CrashScenario.FULL && scenario != CrashScenario.MIXED) {
+        assertEquals(List.of(), script.refusals, "A store that promises nothing breaks no promise");
+      }
       script.end();
       CrashPoints points = new CrashPoints(kind, effort, seed);
       points.all(script.history(), script.model);

@@ -21,6 +21,7 @@ final class CrashScript {
 
   final CrashModel model = new CrashModel();
   final Random random;
+  final List<Throwable> refusals = new ArrayList<>();
 
   /** Most bytes in one write of a put. */
   int pieceBytes = 2 * SLICE;
@@ -139,6 +140,8 @@ final class CrashScript {
     return answer.whenComplete((_, e) -> {
       if (e == null) {
         model.promised(mine.history.size(), key, state);
+      } else {
+        refusals.add(e);
       }
     });
   }
