@@ -87,6 +87,7 @@ final class JavaCommand {
                 "-XX:CompileCommand=CompileThresholdScaling,io.netty.*::*,0.1",
                 // Making stubs for LMDB is a fifth of a start, for a few calls a block.
                 "-Djnr.ffi.asm.enabled=false",
+                "-Dio.netty.allocator.maxOrder=7", // large pieces have their own pool
                 SCALAR);
       };
     }
