@@ -89,6 +89,11 @@ final class BenchCluster implements AutoCloseable {
     return process.onExit().orTimeout(COMMAND_SECONDS, TimeUnit.SECONDS);
   }
 
+  /** Writes out what waits on its file system, so that it is not counted with what follows. */
+  void sync() throws IOException {
+    execute(List.of("sync", "-f", dir.toString()));
+  }
+
   /** STOP or CONT. */
   void signal(String name, String signal) throws IOException {
     execute(List.of("kill", "-" + signal, "" + process(name).pid()));

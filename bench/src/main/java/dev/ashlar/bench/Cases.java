@@ -229,6 +229,7 @@ final class Cases {
       Files.write(dir.resolve("f" + i), content);
     }
     for (String command : List.of("put", "get", "rm")) {
+      cluster.sync();
       Usage servers = clusterUsage();
       Timed timed =
           switch (command) {

@@ -77,13 +77,17 @@ final class MachineCase {
     void run() throws IOException;
   }
 
-  /** CPU seconds a GiB. */
+  /** CPU seconds a GiB, the least of some runs: a bound must not count the compiler. */
   private double cost(String name, Work work) throws IOException {
-    Usage before = Usage.own();
-    long start = System.nanoTime();
-    work.run();
-    double seconds = (System.nanoTime() - start) / 1e9;
-    double cpu = Usage.own().since(before).cpuSeconds() / (settings.bytes() / GIB);
+    double seconds = Double.MAX_VALUE;
+    double cpu = Double.MAX_VALUE;
+    for (int i = 0; i < settings.repeat(); i++) {
+      Usage before = Usage.own();
+      long start = System.nanoTime();
+      work.run();
+      seconds = Math.min(seconds, (System.nanoTime() - start) / 1e9);
+      cpu = Math.min(cpu, Usage.own().since(before).cpuSeconds() / (settings.bytes() / GIB));
+    }
     out.accept(
         Result.of(name).with("MB/s", settings.bytes() / 1e6 / seconds).with("cpu-s/GiB", cpu));
     return cpu;
@@ -169,7 +173,7 @@ final class MachineCase {
     ByteBuf piece = PayloadPool.buffer(PIECE).writeBytes(content); // as a chunk server has it
     ByteBuffer from = piece.nioBuffer();
     try (FileChannel channel =
-        FileChannel.open(file, StandardOpenOption.WRITE, DirectOption.get())) {
+        FileChannel.open(file, StandardOpenOption.APPEND, DirectOption.get())) {
       for (long done = 0; done < settings.bytes(); ) {
         done += channel.write(from.clear());
       }
