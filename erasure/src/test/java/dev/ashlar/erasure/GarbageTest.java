@@ -36,7 +36,9 @@ class GarbageTest {
   }
 
   private static void assertNone(Runnable stripe) {
-    stripe.run(); // makes what is kept between calls
+    for (int i = 0; i < STRIPES; i++) {
+      stripe.run(); // makes what is kept between calls, of which other tests may have left several
+    }
     long before = THREADS.getCurrentThreadAllocatedBytes();
     for (int i = 0; i < STRIPES; i++) {
       stripe.run();
