@@ -3,7 +3,7 @@ package dev.ashlar.protocol.rpc;
 import io.netty.buffer.AbstractByteBufAllocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
-import io.netty.util.concurrent.GlobalEventExecutor;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +22,10 @@ public final class PayloadPool {
   private static final int SLOTS_PER_PAGE = HugePages.BYTES / SLOT_BYTES;
   private static final long TRIM_SECONDS = 3;
 
+  /** Trimmed by the JDK's timer, a daemon: Netty's would keep a program from ending. */
   private static final PayloadPool SHARED =
       new PayloadPool(
-          task -> GlobalEventExecutor.INSTANCE.schedule(task, TRIM_SECONDS, TimeUnit.SECONDS));
+          CompletableFuture.delayedExecutor(TRIM_SECONDS, TimeUnit.SECONDS, Runnable::run));
 
   private final Executor later;
   private @Nullable HugePages pages;

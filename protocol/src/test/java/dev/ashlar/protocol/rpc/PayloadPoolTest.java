@@ -4,11 +4,13 @@ import static dev.ashlar.protocol.rpc.PayloadPool.SLOT_BYTES;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.JavaProcess;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -60,6 +62,24 @@ class PayloadPoolTest {
     assertTrue(later.isEmpty(), "Nothing is left to look after");
     assertEquals(0, leftInASlot());
     assertEquals(1, later.size());
+  }
+
+  /** Ends with a piece in its hands, as one does that leaves a reader open. */
+  static final class Careless {
+    public static void main(String[] arguments) {
+      var _ = PayloadPool.buffer(SLOT_BYTES);
+    }
+  }
+
+  @Test
+  void itKeepsNoProgramFromEnding() throws Exception {
+    Process program = new ProcessBuilder(JavaProcess.command(Careless.class.getName())).start();
+    try {
+      assertTrue(program.waitFor(30, TimeUnit.SECONDS));
+      assertEquals(0, program.exitValue());
+    } finally {
+      program.destroyForcibly();
+    }
   }
 
   private int leftInASlot() {
