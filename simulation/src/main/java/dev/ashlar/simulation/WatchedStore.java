@@ -3,7 +3,7 @@ package dev.ashlar.simulation;
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
-import dev.ashlar.master.state.ClusterView.DiskView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;

@@ -22,7 +22,7 @@ class BugsTest {
       """
       2026-12-18T05:22:33.103Z ERROR [duties] Leader: The leader met a bug while it was to rebuild
       java.lang.NullPointerException
-      \tat dev.ashlar.master.server.Leader.run(Leader.java:1)\
+      \tat dev.ashlar.master.leader.Leader.run(Leader.java:1)\
       """;
 
   @TempDir Path dir;

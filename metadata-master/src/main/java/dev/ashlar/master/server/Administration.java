@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.state.LogCommand;

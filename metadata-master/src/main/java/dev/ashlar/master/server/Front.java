@@ -1,6 +1,8 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.master.state.ClusterView;
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.Roster;

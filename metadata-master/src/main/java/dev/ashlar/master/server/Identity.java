@@ -29,7 +29,7 @@ import java.util.zip.CRC32C;
  * @param started true once Raft has kept its log here: from then on a missing log is a loss
  * @param promises true once promises are kept here: from then on missing ones are a loss
  */
-record Identity(
+public record Identity(
     String name,
     long incarnation,
     String group,
@@ -47,7 +47,7 @@ record Identity(
   /**
    * @param incarnation 0 if not known to this one
    */
-  record Founder(String name, String raftAddress, String clientAddress, long incarnation) {}
+  public record Founder(String name, String raftAddress, String clientAddress, long incarnation) {}
 
   boolean formed() {
     return !group.isEmpty();

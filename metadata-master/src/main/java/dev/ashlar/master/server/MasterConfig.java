@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Timing;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.protocol.Policy;
 import java.nio.file.Path;

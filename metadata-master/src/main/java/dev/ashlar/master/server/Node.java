@@ -1,5 +1,8 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Leadership;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.leader.Status;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.RatisReplicator;

@@ -1,11 +1,16 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Keys.Table;
-import dev.ashlar.master.state.Rows.ClusterRow;
-import dev.ashlar.master.state.Rows.DiskRow;
-import dev.ashlar.master.state.Rows.InodeRow;
-import dev.ashlar.master.state.Rows.ServerRow;
-import dev.ashlar.master.state.Rows.TokenKeyRow;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Clusters;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ClusterRow;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.ServerRow;
+import dev.ashlar.master.state.table.Rows.TokenKeyRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;

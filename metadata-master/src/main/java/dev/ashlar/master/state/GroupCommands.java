@@ -1,7 +1,12 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Rows.GroupCounts;
-import dev.ashlar.master.state.Rows.GroupRow;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
+import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import java.util.Arrays;

@@ -1,6 +1,18 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.content.BlockCommands;
+import dev.ashlar.master.state.content.Commits;
+import dev.ashlar.master.state.content.Contents;
+import dev.ashlar.master.state.content.Leases;
+import dev.ashlar.master.state.content.Packing;
+import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.content.Writers;
+import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.namespace.Names;
+import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;

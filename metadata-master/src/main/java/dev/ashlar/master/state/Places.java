@@ -1,8 +1,12 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.ClusterView.DiskView;
-import dev.ashlar.master.state.Rows.ChunkRow;
-import dev.ashlar.master.state.Rows.GroupRow;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
@@ -12,7 +16,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /** From rows and the leader's view of the cluster to places that a client can use. */
-final class Places {
+public final class Places {
   private Places() {}
 
   /**
@@ -131,7 +135,7 @@ final class Places {
   /**
    * Index of the block that this disk may hold in the group as member or replacement, -1 if none.
    */
-  static int indexOf(GroupRow group, long disk) {
+  public static int indexOf(GroupRow group, long disk) {
     for (int i = 0; i < group.members().length; i++) {
       if (group.members()[i] == disk || group.replacements()[i] == disk) {
         return i;

@@ -1,12 +1,20 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Keys.Table;
+import dev.ashlar.master.healing.ChunkHealth;
+import dev.ashlar.master.healing.GroupHealth;
+import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.Queries.Judgement;
-import dev.ashlar.master.state.Rows.ChunkOwner;
-import dev.ashlar.master.state.Rows.ChunkRow;
-import dev.ashlar.master.state.Rows.GroupRow;
-import dev.ashlar.master.state.Rows.StagedRow;
-import dev.ashlar.master.state.Tables.Found;
+import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ChunkOwner;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
@@ -19,7 +27,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Compares what a disk has with what it should have. */
-final class Reports {
+public final class Reports {
   private static final int PAGE = 1000;
 
   private final Tables t;
@@ -42,7 +50,7 @@ final class Reports {
     return new GroupDigest(groupId, sum[0], sum[1]);
   }
 
-  Judgement judge(
+  public Judgement judge(
       long disk, long groupId, List<BlockEntry> blocks, long from, long to, ClusterView view) {
     Judgement j =
         new Judgement(

@@ -1,6 +1,9 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Keys.Table;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.List;

@@ -1,9 +1,15 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Keys.Table;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
-import dev.ashlar.master.state.Rows.LeaseOwner;
-import dev.ashlar.master.state.Rows.SessionRow;
+import dev.ashlar.master.state.content.Contents;
+import dev.ashlar.master.state.content.Leases;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Encoding;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.LeaseOwner;
+import dev.ashlar.master.state.table.Rows.SessionRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;

@@ -3,6 +3,9 @@ package dev.ashlar.master.server;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.leader.Pulse;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.store.MemoryStore;

@@ -18,29 +18,29 @@ import java.util.Set;
  * A chunk server as the master sees it: one disk, and heartbeats when the test says so. Takes tasks
  * and does nothing.
  */
-final class FakeServer {
+public final class FakeServer {
   private static final long CAPACITY = 1L << 40;
 
-  String address;
+  public String address;
 
   final String name;
-  final long disk;
+  public final long disk;
   final List<Task> tasks = new ArrayList<>();
   final List<TaskResult> results = new ArrayList<>();
   final List<BadBlock> bad = new ArrayList<>();
   final Set<Long> wanted = new HashSet<>();
-  long boot = 1;
+  public long boot = 1;
   long beats;
-  boolean lists = true;
-  DiskState state = DiskState.UP;
+  public boolean lists = true;
+  public DiskState state = DiskState.UP;
 
-  FakeServer(String name, long disk) {
+  public FakeServer(String name, long disk) {
     this.name = name;
     this.disk = disk;
     address = name + ":1";
   }
 
-  Heartbeat heartbeat() {
+  public Heartbeat heartbeat() {
     List<DiskReport> disks =
         lists
             ? List.of(new DiskReport(disk, "/" + name, state, CAPACITY, 0, CAPACITY, 0, ""))

@@ -1,5 +1,7 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Leadership;
+import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.RealWorld;

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /** A log of one that applies at once, on the caller's thread. */
-class LocalReplicator implements Replicator {
+public class LocalReplicator implements Replicator {
   private final KeyValueStore store;
   private final StateApplier applier = new StateApplier();
   private final long timeNs;
@@ -16,7 +16,7 @@ class LocalReplicator implements Replicator {
   /**
    * @param timeNs wall clock of all commands
    */
-  LocalReplicator(KeyValueStore store, long timeNs) {
+  public LocalReplicator(KeyValueStore store, long timeNs) {
     this.store = store;
     this.timeNs = timeNs;
   }

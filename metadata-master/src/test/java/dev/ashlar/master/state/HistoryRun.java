@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.NaiveFs.Node;
+import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;

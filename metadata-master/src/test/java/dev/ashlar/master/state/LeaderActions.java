@@ -1,12 +1,12 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Keys.Table;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.NaiveFs.Node;
-import dev.ashlar.master.state.Rows.ChunkRow;
-import dev.ashlar.master.state.Rows.GroupRow;
-import dev.ashlar.master.state.Tables.Found;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;

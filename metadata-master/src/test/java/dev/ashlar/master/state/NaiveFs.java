@@ -1,6 +1,6 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.Rows.SliceRow;
+import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.FileType;
 import java.util.HashMap;

@@ -3,7 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.NaiveFs.Node;
-import dev.ashlar.master.state.Rows.SliceRow;
+import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;

@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.state.LogCommand.CreateGroup;
-import dev.ashlar.master.state.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

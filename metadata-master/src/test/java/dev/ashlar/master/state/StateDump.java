@@ -2,8 +2,12 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.Keys.Table;
-import dev.ashlar.master.state.Rows.ClusterRow;
+import dev.ashlar.master.state.table.Clusters;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows;
+import dev.ashlar.master.state.table.Rows.ClusterRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.message.Attr;
 import java.util.HexFormat;

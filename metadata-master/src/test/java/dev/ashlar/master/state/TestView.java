@@ -1,5 +1,7 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.BlockKey;
 import java.util.HashMap;
 import java.util.Map;

@@ -3,7 +3,10 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.table.Rows;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;

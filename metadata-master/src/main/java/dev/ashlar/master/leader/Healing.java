@@ -1,0 +1,274 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.healing.HealingPlanner;
+import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterReply.Task;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Has the planner find what is wrong, proposes its commands and hands its rebuilds to the servers
+ * of the disks that they go to. {@link #run} belongs to the leader's duty thread; endings of tasks
+ * and status come on others.
+ */
+final class Healing {
+  private static final Logger LOG = LoggerFactory.getLogger(Healing.class);
+
+  /** A block whose rebuild failed is left alone for this long, and twice as long each next time. */
+  private static final long RETRY_NS = 3_000_000_000L;
+
+  private static final long RETRY_MOST_NS = 60_000_000_000L;
+
+  /** The most for blocks of chunks that have too few whole ones: each try may read all of them. */
+  private static final long DESPERATE_MOST_NS = 600_000_000_000L;
+
+  /**
+   * Tasks that may wait per server beyond its free slots, so that it never idles between two plans.
+   */
+  private static final int AHEAD = 4;
+
+  private final Metadata metadata;
+  private final Liveness liveness;
+  private final TaskBoard board;
+  private final Strays strays;
+  private final Signing signing;
+  private final LongSupplier clock;
+  private final Runnable poke;
+  private final HealingPlanner planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
+  private final Set<BlockKey> busy = new HashSet<>();
+  private final Map<BlockKey, Failure> failed = new HashMap<>();
+  private final Rate rate;
+  private volatile HealingPlanner.Totals totals =
+      new HealingPlanner.Totals(0, 0, 0, 0, 0, 0, 0, 0, List.of(), 0);
+  private volatile boolean planned;
+
+  /**
+   * @param left of the chunk then: as soon as there is more, the block is tried again
+   */
+  private record Failure(long untilNs, long pauseNs, int left) {}
+
+  /**
+   * @param poke asks for the next run soon
+   */
+  Healing(
+      Metadata metadata,
+      Liveness liveness,
+      TaskBoard board,
+      Strays strays,
+      Signing signing,
+      LongSupplier clock,
+      Runnable poke) {
+    this.metadata = metadata;
+    this.liveness = liveness;
+    this.board = board;
+    this.strays = strays;
+    this.signing = signing;
+    this.clock = clock;
+    this.poke = poke;
+    rate = new Rate(clock);
+  }
+
+  /** One round. */
+  void run(Topology topology) {
+    ClusterView view = strays.within(liveness.snapshot());
+    long now = clock.getAsLong();
+    forget(now);
+    HealingPlanner.Plan plan =
+        metadata.read(txn -> planner.plan(txn, topology, view, t -> waits(t, now), room(), now));
+    totals = plan.totals();
+    planned = true;
+    for (LogCommand c : plan.commands()) {
+      LOG.info("Healing: {}", c);
+      var _ = metadata.propose(c);
+    }
+    if (!plan.tasks().isEmpty()) {
+      Tokens tokens = signing.tokens(now);
+      plan.tasks().forEach(t -> offer(t, topology, view, tokens));
+    }
+  }
+
+  /** What was not tried again for long after it could have been. */
+  private synchronized void forget(long now) {
+    failed.values().removeIf(f -> now - f.untilNs >= DESPERATE_MOST_NS);
+  }
+
+  private synchronized boolean waits(RebuildTask t, long now) {
+    Failure f = failed.get(t.block());
+    return busy.contains(t.block()) || f != null && now - f.untilNs < 0 && t.left() <= f.left;
+  }
+
+  /** Counted server by server: what waits for a slow one must not keep the others idle. */
+  private LongPredicate room() {
+    Map<String, Integer> room = liveness.freeSlots();
+    room.replaceAll((server, free) -> free + AHEAD - board.waitingRebuilds(server));
+    return disk -> {
+      String server = liveness.liveServer(disk);
+      return server != null && room.merge(server, -1, Integer::sum) >= 0;
+    };
+  }
+
+  private void offer(RebuildTask t, Topology topology, ClusterView view, Tokens tokens) {
+    String server = liveness.liveServer(t.disk());
+    if (server == null) {
+      fail(t, "its server is away");
+      return;
+    }
+    GroupRow group = topology.groups().get(t.group());
+    List<BlockPlace> sources = new ArrayList<>();
+    for (int i = 0; i < t.sources().length; i++) {
+      long disk = t.sources()[i];
+      sources.add(
+          disk == 0
+              ? BlockPlace.NOWHERE
+              : new BlockPlace(
+                  view.disk(disk).address(),
+                  disk,
+                  group != null && group.replacements()[i] == disk));
+    }
+    // For any chunk: by that servers tell a rebuild from a client, whom it would have to spare.
+    BlockToken token = tokens.issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0);
+    synchronized (this) {
+      busy.add(t.block());
+    }
+    boolean queued =
+        board.offer(
+            server,
+            t.bytes(),
+            id ->
+                new Task.Rebuild(
+                    id,
+                    t.block(),
+                    t.group(),
+                    t.disk(),
+                    t.policy(),
+                    t.storedLength(),
+                    sources,
+                    t.roots(),
+                    token),
+            (failure, bytes) -> ended(t, failure, bytes));
+    if (!queued) {
+      fail(t, "too many rebuilds wait for its server");
+    }
+  }
+
+  private void ended(RebuildTask t, String failure, long bytes) {
+    if (!failure.isEmpty()) {
+      fail(t, failure);
+      return;
+    }
+    rate.add(Math.max(bytes, t.bytes()));
+    LogCommand done =
+        new LogCommand.BlocksRebuilt(List.of(new DiskBlock(t.group(), t.block(), t.disk())));
+    var _ =
+        metadata
+            .propose(done)
+            .whenComplete((reply, error) -> {
+              synchronized (this) {
+                busy.remove(t.block());
+                failed.remove(t.block());
+              }
+              liveness.compareSoon(strays.settled(t.block()));
+              poke.run();
+            });
+  }
+
+  private void fail(RebuildTask t, String why) {
+    LOG.info("{} is not rebuilt on disk {} yet: {}", t.block(), Long.toHexString(t.disk()), why);
+    synchronized (this) {
+      busy.remove(t.block());
+      Failure before = failed.get(t.block());
+      long most = t.left() < Policy.parse(t.policy()).k() ? DESPERATE_MOST_NS : RETRY_MOST_NS;
+      long pause = before == null ? RETRY_NS : Math.min(most, 2 * before.pauseNs);
+      failed.put(t.block(), new Failure(clock.getAsLong() + pause, pause, t.left()));
+    }
+  }
+
+  HealingPlanner.Totals totals() {
+    return totals;
+  }
+
+  /** Whether {@link #totals} says anything yet. */
+  boolean planned() {
+    return planned;
+  }
+
+  ClusterStatus.Rebuild status(long pendingDeletions) {
+    HealingPlanner.Totals t = totals;
+    int running = board.runningRebuilds();
+    long perSecond = rate.bytesPerSecond();
+    long eta =
+        t.pendingBytes() == 0 ? 0 : perSecond == 0 ? -1 : t.pendingBytes() * 1000 / perSecond;
+    return new ClusterStatus.Rebuild(
+        running > 0 || t.pendingBlocks() > 0,
+        t.pendingBlocks(),
+        running,
+        rate.count(),
+        rate.total(),
+        t.pendingBytes(),
+        perSecond,
+        eta,
+        pendingDeletions);
+  }
+
+  /**
+   * Blocks and bytes done since this leader began, and how fast over the last seconds. Thread-safe.
+   */
+  private static final class Rate {
+    private static final long WINDOW_NS = 10_000_000_000L;
+    private final LongSupplier clock;
+    private final ArrayDeque<long[]> recent = new ArrayDeque<>();
+    private long total;
+    private long count;
+
+    Rate(LongSupplier clock) {
+      this.clock = clock;
+    }
+
+    synchronized void add(long bytes) {
+      recent.add(new long[] {clock.getAsLong(), bytes});
+      total += bytes;
+      count++;
+    }
+
+    synchronized long bytesPerSecond() {
+      long now = clock.getAsLong();
+      while (!recent.isEmpty() && now - recent.getFirst()[0] > WINDOW_NS) {
+        recent.removeFirst();
+      }
+      if (recent.isEmpty()) {
+        return 0;
+      }
+      long bytes = recent.stream().mapToLong(r -> r[1]).sum();
+      double seconds = Math.max(1, Math.min(WINDOW_NS, now - recent.getFirst()[0]) * 1e-9);
+      return (long) (bytes / seconds);
+    }
+
+    synchronized long total() {
+      return total;
+    }
+
+    synchronized long count() {
+      return count;
+    }
+  }
+}

@@ -1,0 +1,119 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.Clusters;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkOwner;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.StagedRow;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What was found out about blocks: rebuilt, missing, deleted. A block is found by the disk it lies
+ * on, so the group may have changed meanwhile.
+ */
+public final class BlockCommands {
+  private final Changes c;
+
+  public BlockCommands(Changes c) {
+    this.c = c;
+  }
+
+  public void rebuilt(LogCommand.BlocksRebuilt m) {
+    m.blocks().forEach(b -> change(b, true));
+  }
+
+  public void missing(LogCommand.BlocksMissing m) {
+    m.blocks().forEach(b -> change(b, false));
+  }
+
+  private void change(DiskBlock b, boolean present) {
+    ChunkOwner owner = c.owner(b.group(), b.block().chunk());
+    if (owner == null) {
+      return;
+    }
+    ChunkRow row = c.chunk(owner.inode(), owner.index());
+    if (row == null) {
+      throw new IllegalStateException(
+          "The index leads to chunk "
+              + owner.index()
+              + " of inode "
+              + owner.inode()
+              + ", which does not exist");
+    }
+    GroupRow group = c.groupOf(row);
+    int index = b.block().index();
+    if (row.version() != b.block().version()
+        || index < 0
+        || index >= group.members().length
+        || !Chunks.has(Chunks.stored(row, Inodes.policy(group.policy())), index)) {
+      return;
+    }
+    if (!present) {
+      unshare(owner, row, b);
+    }
+    ChunkRow changed = changed(row, group, b.disk(), index, present);
+    if (changed != null
+        && (changed.missing() != row.missing() || changed.onReplacement() != row.onReplacement())) {
+      c.putChunk(owner.inode(), owner.index(), row, changed, group);
+    }
+  }
+
+  /**
+   * A version that is being written may have taken over the bytes of this block: they stay bad
+   * there, also if the block is rebuilt before the commit.
+   */
+  private void unshare(ChunkOwner owner, ChunkRow row, DiskBlock b) {
+    StagedRow next = c.staged(owner.inode(), owner.index());
+    int index = b.block().index();
+    if (next != null
+        && next.chunk() == row.chunk()
+        && next.targets()[index] == b.disk()
+        && Chunks.isShared(row, Inodes.policy(c.groupOf(row).policy()))) {
+      c.putStaged(
+          owner.inode(),
+          owner.index(),
+          new StagedRow(
+              next.chunk(),
+              next.version(),
+              next.base(),
+              next.epoch(),
+              next.group(),
+              next.groupEpoch(),
+              next.targets(),
+              next.unshared() | Chunks.bit(index)));
+    }
+  }
+
+  private static @Nullable ChunkRow changed(
+      ChunkRow row, GroupRow group, long disk, int index, boolean present) {
+    long bit = Chunks.bit(index);
+    if (group.members()[index] == disk) {
+      return Chunks.masks(
+          row, group, present ? row.missing() & ~bit : row.missing() | bit, row.onReplacement());
+    }
+    if (group.replacements()[index] == disk) {
+      return Chunks.masks(
+          row,
+          group,
+          row.missing(),
+          present ? row.onReplacement() | bit : row.onReplacement() & ~bit);
+    }
+    return null;
+  }
+
+  public void deleted(LogCommand.DeletionsDone m) {
+    for (DeletionKey k : m.keys()) {
+      if (c.deletion(k.group(), k.chunk(), k.version()) != null) {
+        c.delete(Table.DELETIONS.key(k.group(), k.chunk(), k.version()));
+        c.cluster(Clusters.deletions(c.cluster(), -1));
+      }
+    }
+  }
+}

@@ -1,0 +1,30 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.protocol.Policy;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Policies by their text. Every chunk looked at needs its policy, and there are few of them, so
+ * parsed ones are kept. Thread-safe.
+ */
+public final class Policies {
+  private static final int MAX_KEPT = 1000;
+  private static final ConcurrentHashMap<String, Policy> KEPT = new ConcurrentHashMap<>();
+
+  private Policies() {}
+
+  /**
+   * @throws IllegalArgumentException see {@link Policy#parse}
+   */
+  public static Policy of(String text) {
+    Policy known = KEPT.get(text);
+    if (known != null) {
+      return known;
+    }
+    Policy policy = Policy.parse(text);
+    if (KEPT.size() < MAX_KEPT) {
+      KEPT.put(text, policy);
+    }
+    return policy;
+  }
+}

@@ -1,0 +1,408 @@
+package dev.ashlar.master.leader;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.server.FakeServer;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.ServerRow;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+/** Who is alive, with a clock moved by hand. */
+final class LivenessTest {
+  private static final Timing TIMING =
+      Timing.DEFAULT.withSuspectAfter(Duration.ofSeconds(10)).withDownAfter(Duration.ofSeconds(60));
+
+  private final MemoryStore store = new MemoryStore();
+  private final MetadataState state = new MetadataState();
+  private long now = 1_000_000_000_000L;
+  private Liveness liveness = new Liveness(TIMING, topology(), () -> now);
+  private final FakeServer s1 = new FakeServer("s1", 101);
+  private final FakeServer s2 = new FakeServer("s2", 102);
+
+  private Topology topology() {
+    try (ReadTxn txn = store.read()) {
+      return Topology.load(txn);
+    }
+  }
+
+  /** A heartbeat, and what it proposes carried out. */
+  private List<LogCommand> beat(FakeServer s) {
+    List<LogCommand> commands = assertDoesNotThrow(() -> liveness.heard(s.heartbeat())).commands();
+    try (WriteTxn txn = store.write()) {
+      commands.forEach(c -> state.apply(txn, c, 1));
+      txn.commit();
+    }
+    liveness.topology(topology());
+    return commands;
+  }
+
+  private Health health(FakeServer s) {
+    return liveness.disk(s.disk).health();
+  }
+
+  private void seconds(long n) {
+    now += n * 1_000_000_000L;
+  }
+
+  private void register(FakeServer s) {
+    beat(s);
+    beat(s);
+    assertEquals(List.of(), beat(s));
+  }
+
+  @Test
+  void aNewDiskIsRegisteredWithTheSecondHeartbeat() {
+    assertEquals(List.of(new LogCommand.RegisterServer("s1", "s1:1", "", 1)), beat(s1));
+    assertTrue(beat(s1).getFirst() instanceof LogCommand.RegisterDisk);
+    assertEquals(Health.UP, health(s1));
+  }
+
+  @Test
+  void silenceMakesItSuspectAndThenDownAndAHeartbeatMendsIt() {
+    register(s1);
+    seconds(9);
+    assertEquals(Health.UP, health(s1));
+    seconds(1);
+    assertEquals(Health.SUSPECT, health(s1));
+    assertNull(liveness.liveServer(s1.disk));
+    seconds(50);
+    assertEquals(Health.DOWN, health(s1));
+    beat(s1);
+    assertEquals(Health.UP, health(s1));
+  }
+
+  @Test
+  void timeInWhichTheLeaderStoodStillIsSilenceButNoReasonForSuspicion() {
+    register(s1);
+    seconds(60);
+    liveness.stoodStill(Duration.ofSeconds(60).toNanos());
+    ServerRow row = topology().servers().values().iterator().next();
+    Liveness.ServerView v = liveness.server(row);
+    assertEquals("up", v.state());
+    assertEquals(60_000, v.silentMs(), "It was not heard in that time");
+    beat(s1);
+    assertEquals(0, liveness.server(row).silentMs());
+  }
+
+  @Test
+  void aNewLeaderGivesEverybodyTheFullTime() {
+    register(s1);
+    seconds(1000);
+    liveness = new Liveness(TIMING, topology(), () -> now);
+    assertEquals(Health.SUSPECT, health(s1));
+    seconds(59);
+    assertEquals(Health.SUSPECT, health(s1));
+    seconds(1);
+    assertEquals(Health.DOWN, health(s1));
+  }
+
+  @Test
+  void aDiskThatFailsOrIsNoLongerListedIsLostAtOnceAndForTheNextLeaderToo() {
+    register(s1);
+    register(s2);
+    s1.state = DiskState.FAILED;
+    assertEquals(List.of(new LogCommand.SetDiskState(101, DiskState.FAILED)), beat(s1));
+    s2.lists = false;
+    assertEquals(List.of(new LogCommand.SetDiskState(102, DiskState.FAILED)), beat(s2));
+    assertEquals(Health.LOST, health(s1));
+    assertEquals(Health.LOST, health(s2));
+    liveness = new Liveness(TIMING, topology(), () -> now);
+    assertEquals(Health.LOST, health(s1));
+    assertEquals(Health.LOST, health(s2));
+    s2.lists = true;
+    assertEquals(List.of(new LogCommand.SetDiskState(102, DiskState.UP)), beat(s2));
+    assertEquals(Health.UP, health(s2));
+  }
+
+  @Test
+  void aDiskThatIsStillOpeningIsAwayButNotLost() {
+    register(s1);
+    s1.boot++;
+    s1.state = DiskState.OPENING;
+    assertEquals(List.of(new LogCommand.RegisterServer("s1", "s1:1", "", 2)), beat(s1));
+    assertEquals(Health.SUSPECT, health(s1));
+    assertNull(liveness.liveServer(s1.disk));
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+    seconds(59);
+    beat(s1);
+    assertEquals(Health.SUSPECT, health(s1));
+    seconds(1);
+    beat(s1);
+    assertEquals(Health.DOWN, health(s1));
+    s1.state = DiskState.UP;
+    assertEquals(List.of(), beat(s1));
+    assertEquals(Health.UP, health(s1));
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+  }
+
+  @Test
+  void aDiskThatFailedStaysLostUntilItIsOpen() {
+    register(s1);
+    s1.state = DiskState.FAILED;
+    beat(s1);
+    s1.boot++;
+    s1.state = DiskState.OPENING;
+    assertEquals(List.of(new LogCommand.RegisterServer("s1", "s1:1", "", 2)), beat(s1));
+    assertEquals(Health.LOST, health(s1));
+    s1.state = DiskState.UP;
+    assertEquals(List.of(new LogCommand.SetDiskState(101, DiskState.UP)), beat(s1));
+    assertEquals(Health.UP, health(s1));
+  }
+
+  @Test
+  void aDiskThatMovesToAnotherServerIsFoundThere() {
+    register(s1);
+    s1.lists = false;
+    beat(s1);
+    FakeServer other = new FakeServer("s9", 101);
+    register(other);
+    assertEquals(Health.UP, health(other));
+    assertEquals("s9:1", liveness.disk(101).address());
+    beat(s1);
+    assertEquals(Health.UP, health(other));
+  }
+
+  /** It was pulled out of a server that runs on, and lists it as failed until its next start. */
+  @Test
+  void aDiskThatWasPulledOutIsFoundWhereItIsNow() {
+    register(s1);
+    s1.state = DiskState.FAILED;
+    beat(s1);
+    FakeServer other = new FakeServer("s9", 101);
+    register(other);
+    assertEquals(Health.UP, health(other));
+    beat(s1);
+    seconds(11);
+    beat(s1);
+    assertEquals(Health.SUSPECT, health(other), "Its server is away, and the other has it not");
+    beat(other);
+    assertEquals(Health.UP, health(other));
+  }
+
+  /** It was put into another server for a moment, and is back. */
+  @Test
+  void aDiskThatCouldNotBeOpenedElsewhereIsFoundWhereItIsNow() {
+    register(s1);
+    s1.state = DiskState.FAILED;
+    beat(s1);
+    FakeServer other = new FakeServer("s9", 101);
+    other.state = DiskState.OPENING;
+    beat(other);
+    other.lists = false;
+    beat(other);
+    s1.boot++;
+    s1.state = DiskState.UP;
+    beat(s1);
+    beat(other);
+    beat(s1);
+    assertEquals(Health.UP, health(s1));
+  }
+
+  @Test
+  void aDiskThatMovedAndFailedAtOnceIsLost() {
+    register(s1);
+    s1.lists = false;
+    beat(s1);
+    FakeServer other = new FakeServer("s9", 101);
+    beat(other);
+    other.state = DiskState.FAILED;
+    beat(other);
+    assertEquals(Health.LOST, health(other));
+  }
+
+  /** Its list of disks would have those of the real one called lost. */
+  @Test
+  void aSecondServerOfTheSameNameIsRefused() {
+    register(s1);
+    FakeServer second = new FakeServer("s1", 201);
+    second.boot = 9;
+    second.address = "elsewhere:1";
+    AshlarException e =
+        assertThrows(AshlarException.class, () -> liveness.heard(second.heartbeat()));
+    assertTrue(String.valueOf(e.getMessage()).contains("elsewhere:1"), e.getMessage());
+    assertEquals(List.of(), beat(s1));
+    seconds(10);
+    beat(second);
+    assertEquals(Health.LOST, health(s1), "the server moved, without its disk");
+  }
+
+  /** It was on its way, or the master stood still, while the server was started with a new disk. */
+  @Test
+  void aLateHeartbeatOfAnEarlierProcessTakesNoDiskOutOfService() {
+    register(s1);
+    FakeServer later = new FakeServer("s1", 201);
+    later.boot = s1.boot + 1;
+    register(later);
+    assertThrows(AshlarException.class, () -> liveness.heard(s1.heartbeat()));
+    assertEquals(List.of(), beat(later));
+    assertEquals(Health.UP, health(later));
+  }
+
+  /** Its clock was set back between the two starts, so it seems to be the earlier process. */
+  @Test
+  void aServerWhoseClockWasSetBackIsHeardInTheEnd() {
+    register(s1);
+    FakeServer behind = new FakeServer("s1", 201);
+    behind.boot = s1.boot - 1;
+    assertThrows(AshlarException.class, () -> liveness.heard(behind.heartbeat()));
+    assertThrows(
+        AshlarException.class, () -> liveness.heard(behind.heartbeat()), "They came together");
+    seconds(6);
+    beat(behind);
+    beat(behind);
+    assertEquals(Health.UP, health(behind));
+  }
+
+  /** Its clock was set back between the two starts: the earlier process seems to be the later. */
+  @Test
+  void anEarlierProcessIsLateWhateverItsClockSaid() {
+    register(s1);
+    FakeServer later = new FakeServer("s1", 201);
+    later.boot = s1.boot - 1;
+    assertThrows(AshlarException.class, () -> liveness.heard(later.heartbeat()));
+    seconds(6);
+    register(later);
+    assertThrows(AshlarException.class, () -> liveness.heard(s1.heartbeat()));
+    assertEquals(Health.UP, health(later));
+  }
+
+  /** It has heard neither before. */
+  @Test
+  void aNewLeaderTakesALateHeartbeatForNothingToo() {
+    register(s1);
+    FakeServer later = new FakeServer("s1", 201);
+    later.boot = s1.boot + 1;
+    register(later);
+    liveness = new Liveness(TIMING, topology(), () -> now);
+    assertThrows(AshlarException.class, () -> liveness.heard(s1.heartbeat()));
+    assertEquals(Health.SUSPECT, health(later));
+    beat(later);
+    assertEquals(Health.UP, health(later));
+  }
+
+  @Test
+  void aHeartbeatThatComesAgainIsNoNews() {
+    register(s1);
+    Heartbeat before = s1.heartbeat();
+    s1.state = DiskState.FAILED;
+    beat(s1);
+    assertThrows(AshlarException.class, () -> liveness.heard(before));
+    assertEquals(Health.LOST, health(s1));
+  }
+
+  @Test
+  void theCopyOfADiskInServiceIsIgnored() {
+    register(s1);
+    FakeServer copy = new FakeServer("s9", 101);
+    beat(copy);
+    beat(copy);
+    assertEquals("s1:1", liveness.disk(101).address());
+    assertEquals("s1", liveness.liveServer(101));
+  }
+
+  @Test
+  void digestsAreWantedAtFirstAfterARestartAfterSilenceAndInBetween() {
+    register(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+    liveness.agreed(101);
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+    s1.boot++;
+    beat(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    liveness.agreed(101);
+    seconds(11);
+    beat(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    seconds(31);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"), "Not answered: asked again");
+    liveness.agreed(101);
+    beat(s1);
+    seconds(TIMING.reportPeriod().toSeconds());
+    beat(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+  }
+
+  @Test
+  void digestsThatDifferAreComparedAgainAfterLongerAndLongerWaitsUntilTheyAgree() {
+    register(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    for (int wait = 2; wait <= 64; wait *= 2) {
+      liveness.differed(101);
+      for (int second = 1; second < wait; second++) {
+        seconds(1);
+        beat(s1);
+      }
+      assertArrayEquals(new long[0], liveness.wanted("s1"));
+      seconds(1);
+      assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    }
+    liveness.agreed(101);
+    seconds(9);
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+  }
+
+  /** A comparison takes long on a large disk. */
+  @Test
+  void whatHappensWhileADiskIsComparedHasItComparedAgain() {
+    register(s1);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    liveness.compareSoon(101);
+    liveness.wanted("s1");
+    liveness.agreed(101);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    liveness.agreed(101);
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+  }
+
+  @Test
+  void aDiskThatLostItsPlaceInAGroupIsComparedAtOnce() {
+    register(s1);
+    register(s2);
+    assertArrayEquals(new long[] {101}, liveness.wanted("s1"));
+    assertArrayEquals(new long[] {102}, liveness.wanted("s2"));
+    liveness.agreed(101);
+    liveness.agreed(102);
+    Topology before = topology();
+    liveness.topology(with(before, group(1, 101, 102)));
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+    liveness.topology(with(before, group(1, 101, 102)));
+    liveness.topology(with(before, group(2, 101, 103)));
+    assertArrayEquals(new long[0], liveness.wanted("s1"));
+    assertArrayEquals(new long[] {102}, liveness.wanted("s2"));
+  }
+
+  private static GroupRow group(long epoch, long... members) {
+    long[] none = new long[members.length];
+    return new GroupRow(7, "mirror-2", epoch, members, none, 0, 0, none, none);
+  }
+
+  private static Topology with(Topology t, GroupRow group) {
+    return new Topology(
+        t.cluster(),
+        t.servers(),
+        t.disks(),
+        new TreeMap<>(Map.of(group.id(), group)),
+        t.counts(),
+        t.keys());
+  }
+}
