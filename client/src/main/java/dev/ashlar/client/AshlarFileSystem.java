@@ -1,5 +1,22 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.buffer.MemoryBudget;
+import dev.ashlar.client.internal.buffer.PiecePool;
+import dev.ashlar.client.internal.read.StripedReader;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Codes;
+import dev.ashlar.client.internal.session.Counters;
+import dev.ashlar.client.internal.session.HedgeBudget;
+import dev.ashlar.client.internal.session.KeepAlive;
+import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.client.internal.session.MasterRing;
+import dev.ashlar.client.internal.session.PagedIterator;
+import dev.ashlar.client.internal.session.RpcTransport;
+import dev.ashlar.client.internal.session.ServerHealth;
+import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.client.internal.write.Packer;
+import dev.ashlar.client.internal.write.SmallWriter;
+import dev.ashlar.client.internal.write.StagedWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
@@ -91,7 +108,7 @@ public final class AshlarFileSystem implements AutoCloseable {
             new ServerHealth(world::nanoTime),
             new HedgeBudget(config.hedgeShare()),
             new KeepAlive(world, masters, KEEP_ALIVE),
-            new ClientStats()));
+            new Counters()));
   }
 
   private static String hostName() {
@@ -452,7 +469,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** What happened so far in this client. */
   public ClientStats stats() {
-    return services.stats();
+    return new ClientStats(services.stats());
   }
 
   /** Bytes of memory that transfers hold at present: for tests and gauges. */

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.write.Packer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.net.InetAddress;

@@ -1,5 +1,11 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.read.StripedReader;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.write.ContentWriter;
+import dev.ashlar.client.internal.write.PlaceSource;
+import dev.ashlar.client.internal.write.StagedContent;
+import dev.ashlar.client.internal.write.StagedWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;

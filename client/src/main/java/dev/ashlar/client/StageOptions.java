@@ -1,7 +1,5 @@
 package dev.ashlar.client;
 
-import dev.ashlar.protocol.World;
-
 /**
  * How a file is put.
  *
@@ -19,11 +17,6 @@ public record StageOptions(
 
   /** Mode 0644, the directory's policy, replacing, of unknown size, changed now. */
   public static final StageOptions DEFAULT = new StageOptions(0644, "", true, -1, NOW);
-
-  /** What a commit says: the masters take 0 for now, so the first moment of 1970 is one ns late. */
-  long changedNs(World world) {
-    return modifiedNs == NOW ? world.wallNs() : modifiedNs == 0 ? 1 : modifiedNs;
-  }
 
   public StageOptions withMode(int newMode) {
     return new StageOptions(newMode, policy, replace, expectedSize, modifiedNs);

@@ -24,7 +24,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Masters and chunk servers on real sockets in this process. */
-final class FakeCluster implements AutoCloseable {
+public final class FakeCluster implements AutoCloseable {
   final List<FakeChunkServer> servers = new ArrayList<>();
   final FakeMasterState state;
   final List<RpcServer> masters = new ArrayList<>();
@@ -142,7 +142,7 @@ final class FakeCluster implements AutoCloseable {
   }
 
   /** Waits for something that other threads bring about. */
-  static void await(String what, BooleanSupplier condition) {
+  public static void await(String what, BooleanSupplier condition) {
     long deadline = System.nanoTime() + Duration.ofSeconds(20).toNanos();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - deadline > 0) {

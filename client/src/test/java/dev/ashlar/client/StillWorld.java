@@ -13,17 +13,17 @@ import java.util.random.RandomGenerator;
  * on the machine. Who sleeps, sleeps for ever; in a patient one who waits for a signal, waits for
  * it as long as it takes.
  */
-class StillWorld implements World {
+public class StillWorld implements World {
   private final World real = RealWorld.INSTANCE;
   private final long nanoTime = real.nanoTime();
   private final long wallMs = real.wallMs();
   private final boolean patient;
 
-  StillWorld() {
+  public StillWorld() {
     this(false);
   }
 
-  StillWorld(boolean patient) {
+  public StillWorld(boolean patient) {
     this.patient = patient;
   }
 

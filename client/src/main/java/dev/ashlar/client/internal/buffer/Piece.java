@@ -1,0 +1,48 @@
+package dev.ashlar.client.internal.buffer;
+
+import dev.ashlar.protocol.rpc.LentBuffer;
+import io.netty.buffer.ByteBuf;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+
+/**
+ * Page-aligned off-heap memory for consecutive cells of one block, borrowed from a {@link
+ * PiecePool}. Counts references: what was handed to the network goes back to the pool only when the
+ * network, too, has let go of it.
+ */
+public final class Piece {
+  private final ByteBuffer memory;
+  private final MemorySegment segment;
+  private final ByteBuf counted;
+
+  public Piece(PiecePool pool, ByteBuffer memory) {
+    this.memory = memory;
+    this.segment = MemorySegment.ofBuffer(memory);
+    this.counted = new LentBuffer(memory, () -> pool.giveBack(memory));
+  }
+
+  public MemorySegment segment() {
+    return segment;
+  }
+
+  /** The bytes from {@code offset}, as a buffer of its own. */
+  public ByteBuffer view(int offset, int length) {
+    return memory.slice(offset, length);
+  }
+
+  public void zero(int from, int to) {
+    if (to > from) {
+      segment.asSlice(from, to - from).fill((byte) 0);
+    }
+  }
+
+  /** The first {@code length} bytes to send; the receiver releases them. */
+  public ByteBuf toSend(int length) {
+    return counted.retainedSlice(0, length);
+  }
+
+  /** Ends the borrower's own reference. */
+  public void release() {
+    counted.release();
+  }
+}

@@ -1,0 +1,46 @@
+package dev.ashlar.client.internal.session;
+
+import java.util.concurrent.atomic.LongAdder;
+
+/** Event counters of one client. Thread-safe. */
+public record Counters(
+    LongAdder blockReads,
+    LongAdder hedgedReads,
+    LongAdder decodedRanges,
+    LongAdder corruptBlocks,
+    LongAdder givenUpBlocks,
+    LongAdder restartedChunks) {
+  public Counters() {
+    this(
+        new LongAdder(),
+        new LongAdder(),
+        new LongAdder(),
+        new LongAdder(),
+        new LongAdder(),
+        new LongAdder());
+  }
+
+  public void asked() {
+    blockReads.increment();
+  }
+
+  public void hedged() {
+    hedgedReads.increment();
+  }
+
+  public void decoded() {
+    decodedRanges.increment();
+  }
+
+  public void corrupt() {
+    corruptBlocks.increment();
+  }
+
+  public void gaveUp() {
+    givenUpBlocks.increment();
+  }
+
+  public void restarted() {
+    restartedChunks.increment();
+  }
+}

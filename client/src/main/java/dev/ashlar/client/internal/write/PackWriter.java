@@ -1,0 +1,198 @@
+package dev.ashlar.client.internal.write;
+
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Writes one pack: the bytes of some small files one after the other as a staged file, and one
+ * command that gives all of them their names. For one thread at a time per call.
+ */
+final class PackWriter {
+  /**
+   * How often a pack that could not be committed, because its disks or its lease were lost, is
+   * written again.
+   */
+  static final int TRIES = 3;
+
+  private final ClientServices services;
+  private final SparePack spare;
+
+  PackWriter(ClientServices services, SparePack spare) {
+    this.services = services;
+    this.spare = spare;
+  }
+
+  /** A file and the offset of its bytes in the pack. */
+  private record Placed(SmallFile file, long offset) {}
+
+  /**
+   * Tells each file its outcome, but for those returned, which no pack can take.
+   *
+   * @param more whether to have another pack staged, as more files may come
+   */
+  List<SmallFile> write(List<SmallFile> files, boolean more) {
+    List<SmallFile> left = new ArrayList<>(files);
+    for (int i = 1; ; i++) {
+      try {
+        return written(left, more);
+      } catch (AshlarException e) {
+        if (i == TRIES || !dropped(e)) {
+          fail(left, e);
+          return List.of();
+        }
+      } catch (RuntimeException e) { // a bug: those who wait are to see it
+        left.forEach(f -> f.outcome().completeExceptionally(e));
+        return List.of();
+      }
+    }
+  }
+
+  /** Whether it says that what was staged is gone, and nothing was published. */
+  static boolean dropped(AshlarException e) {
+    return e.code() == ErrorCode.CONFLICT || e.code() == ErrorCode.LEASE_LOST;
+  }
+
+  private List<SmallFile> written(List<SmallFile> files, boolean more) throws AshlarException {
+    if (files.stream().allMatch(f -> f.bytes() == 0)) {
+      List<Placed> empty =
+          files.stream().filter(SmallFile::beginCommit).map(f -> new Placed(f, 0)).toList();
+      return empty.isEmpty()
+          ? List.of()
+          : settle(empty, commit(0, 0, List.of(), empty, false).outcomes());
+    }
+    String policy = files.getFirst().options().policy();
+    try (StagedContent pack = staged(files, policy)) {
+      pack.writer().expect(files.stream().mapToLong(SmallFile::bytes).sum());
+      List<Placed> taken = new ArrayList<>();
+      List<SmallFile> others = new ArrayList<>();
+      long bytes = 0;
+      for (SmallFile file : files) {
+        if (bytes + file.bytes() <= pack.policy().chunkBytes()) {
+          taken.add(new Placed(file, bytes));
+          pack.writer().write(file.content().duplicate());
+          bytes += file.bytes();
+        } else {
+          others.add(file);
+        }
+      }
+      if (bytes == 0) {
+        return files;
+      }
+      List<CommittedChunk> chunks = pack.seal().chunks();
+      taken.removeIf(p -> !p.file.beginCommit());
+      if (taken.isEmpty()) {
+        return others;
+      }
+      MasterReply.Packed packed = commit(pack.inode(), pack.epoch(), chunks, taken, more);
+      pack.published();
+      List<SmallFile> strangers = settle(taken, packed.outcomes());
+      if (packed.next() != null) {
+        spare.put(policy, packed.next(), strangers.isEmpty());
+      }
+      others.addAll(strangers);
+      return others;
+    }
+  }
+
+  /**
+   * A pack that is made for the directory of the first file. Files whose directory is refused one
+   * are told so and taken out, if there are others: these may fare better.
+   */
+  private StagedContent staged(List<SmallFile> files, String policy) throws AshlarException {
+    StagedContent left = spare.take(policy);
+    boolean unavailable = false;
+    while (left == null) {
+      long parent = files.getFirst().parent();
+      try {
+        left =
+            StagedContent.start(
+                services,
+                SparePack.NAME,
+                parent,
+                StageOptions.DEFAULT.withMode(0).withPolicy(policy).withExpectedSize(1));
+      } catch (AshlarException e) {
+        List<SmallFile> refused = files.stream().filter(f -> f.parent() == parent).toList();
+        boolean again = e.code() == ErrorCode.UNAVAILABLE && unavailable;
+        if (refused.size() == files.size() || e.code() == ErrorCode.TIMEOUT || again) {
+          throw e; // it is about all of them
+        }
+        // Each directory has a policy, and for the next one's there may be enough servers.
+        unavailable = e.code() == ErrorCode.UNAVAILABLE;
+        fail(refused, e);
+        files.removeIf(f -> f.parent() == parent);
+      }
+    }
+    return left;
+  }
+
+  private static void fail(List<SmallFile> files, AshlarException why) {
+    files.forEach(f ->
+        f.outcome()
+            .completeExceptionally(
+                new AshlarException(why.code(), f.title() + ": " + why.getMessage(), why)));
+  }
+
+  private MasterReply.Packed commit(
+      long inode, long epoch, List<CommittedChunk> chunks, List<Placed> files, boolean next)
+      throws AshlarException {
+    ClientConfig config = services.config();
+    List<Command.PackedFile> named = new ArrayList<>();
+    for (Placed placed : files) {
+      SmallFile file = placed.file;
+      StageOptions o = file.options();
+      named.add(
+          new Command.PackedFile(
+              new Command.Link(file.parent(), file.name(), o.replace()),
+              o.mode(),
+              config.uid(),
+              config.gid(),
+              o.policy(),
+              placed.offset,
+              file.bytes(),
+              StagedWriter.modifiedNs(o, services.world())));
+    }
+    MasterReply.Packed reply =
+        services
+            .masters()
+            .submit(
+                new Command.CommitPack(inode, epoch, chunks, named, List.of(), next, new long[0]),
+                MasterReply.Packed.class);
+    if (reply.outcomes().size() != files.size()) {
+      throw new AshlarException(
+          ErrorCode.INTERNAL,
+          "The master told the outcome of "
+              + reply.outcomes().size()
+              + " files, but was asked to make "
+              + files.size());
+    }
+    return reply;
+  }
+
+  /** Returns those whose policy is not that of the pack. */
+  private static List<SmallFile> settle(
+      List<Placed> files, List<MasterReply.PackedOutcome> outcomes) {
+    List<SmallFile> others = new ArrayList<>();
+    for (int i = 0; i < files.size(); i++) {
+      SmallFile file = files.get(i).file;
+      MasterReply.PackedOutcome outcome = outcomes.get(i);
+      if (outcome.attr() != null) {
+        file.outcome().complete(outcome.attr());
+      } else if (outcome.refusal() == null || outcome.refusal().code() == ErrorCode.CONFLICT) {
+        others.add(file);
+      } else {
+        file.outcome()
+            .completeExceptionally(
+                new AshlarException(outcome.refusal().code(), outcome.refusal().detail()));
+      }
+    }
+    return others;
+  }
+}

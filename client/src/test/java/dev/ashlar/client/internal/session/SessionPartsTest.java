@@ -1,0 +1,113 @@
+package dev.ashlar.client.internal.session;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+class SessionPartsTest {
+  private static final long MS = 1_000_000;
+
+  @Test
+  void acknowledgedBelowIsTheOldestOpenNumber() {
+    SeqWindow window = new SeqWindow();
+    assertEquals(1, window.begin());
+    assertEquals(1, window.ackedBelow());
+    assertEquals(2, window.begin());
+    assertEquals(3, window.begin());
+    window.end(2);
+    assertEquals(1, window.ackedBelow());
+    window.end(1);
+    assertEquals(3, window.ackedBelow());
+    window.end(3);
+    assertEquals(4, window.ackedBelow());
+  }
+
+  @Test
+  void aRingGoesRoundAndFollowsHints() {
+    MasterRing ring = new MasterRing(List.of("a:1", "b:1"));
+    assertEquals("a:1", ring.current());
+    ring.failed("b:1"); // not the one that is asked: somebody else was faster
+    assertEquals("a:1", ring.current());
+    ring.failed("a:1");
+    assertEquals("b:1", ring.current());
+    assertTrue(ring.hint("b:1", "c:1"));
+    assertEquals("c:1", ring.current());
+    assertFalse(ring.hint("c:1", "c:1"));
+    assertFalse(ring.hint("c:1", ""));
+    assertEquals(List.of("a:1", "b:1", "c:1"), ring.all());
+  }
+
+  @Test
+  void extraRequestsAreAShareOfAll() {
+    HedgeBudget budget = new HedgeBudget(0.05);
+    int reserve = 0;
+    while (budget.trySpend()) {
+      reserve++;
+    }
+    assertTrue(reserve > 0 && reserve <= 16);
+    int extra = 0;
+    for (int i = 0; i < 10_000; i++) {
+      budget.earned();
+      extra += budget.trySpend() ? 1 : 0;
+    }
+    assertTrue(extra >= 490 && extra <= 500, "extra " + extra);
+  }
+
+  @Test
+  void aServerIsAvoidedLongerEachTimeAndForgivenWhenItAnswers() {
+    AtomicLong clock = new AtomicLong(5);
+    ServerHealth health = new ServerHealth(clock::get);
+    assertFalse(health.avoided("s"));
+    health.failed("s");
+    health.failed("s"); // the same piece of news
+    assertTrue(health.avoided("s"));
+    clock.addAndGet(2_001 * MS);
+    assertFalse(health.avoided("s"));
+    health.failed("s");
+    clock.addAndGet(3_999 * MS);
+    assertTrue(health.avoided("s"));
+    clock.addAndGet(2 * MS);
+    assertFalse(health.avoided("s"));
+    health.answered("s", MS);
+    health.overtaken("s");
+    clock.addAndGet(251 * MS);
+    assertFalse(health.avoided("s"));
+  }
+
+  /** Else all readers would wait for it together, each time its time is over. */
+  @Test
+  void aServerThatSaidNothingIsTriedByOneReaderAtATime() {
+    AtomicLong clock = new AtomicLong(5);
+    ServerHealth health = new ServerHealth(clock::get);
+    health.overtaken("s");
+    assertTrue(health.doubted("s"));
+    assertFalse(health.tried("s"));
+    clock.addAndGet(251 * MS);
+    assertTrue(health.tried("s"));
+    assertFalse(health.tried("s"));
+    clock.addAndGet(2_001 * MS);
+    assertTrue(health.doubted("s"));
+    assertTrue(health.tried("s"));
+    health.answered("s", MS);
+    assertFalse(health.doubted("s"));
+  }
+
+  @Test
+  void lateIsWhatTheServerItselfIsNotUsedTo() {
+    ServerHealth health = new ServerHealth(() -> 0);
+    long unknown = health.lateNs("s");
+    for (int i = 0; i < 100; i++) {
+      health.answered("s", MS);
+    }
+    assertTrue(health.lateNs("s") < unknown);
+    assertTrue(health.lateNs("s") >= 20 * MS);
+    for (int i = 0; i < 100; i++) {
+      health.answered("s", 400 * MS);
+    }
+    assertEquals(600 * MS, health.lateNs("s"));
+  }
+}
