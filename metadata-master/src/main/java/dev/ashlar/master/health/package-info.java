@@ -1,0 +1,5 @@
+/** Cluster health: the verdict and its reasons, failure tolerance, and the impact of a loss. */
+@NullMarked
+package dev.ashlar.master.health;
+
+import org.jspecify.annotations.NullMarked;
