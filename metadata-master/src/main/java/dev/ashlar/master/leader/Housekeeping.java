@@ -6,11 +6,13 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.Identity;
 import dev.ashlar.master.server.Identity.Founder;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.time.Duration;
 import java.util.Set;
@@ -64,7 +66,10 @@ final class Housekeeping {
    */
   void begin(Identity identity) throws AshlarException {
     if (metadata.reload().cluster().cluster() == 0) {
-      metadata.decide(new LogCommand.InitCluster(nonZero(), config.policy(), keyId(), secret()));
+      metadata.decide(
+          new ContentLogCommand.InitAtLevel(
+              new LogCommand.InitCluster(nonZero(), config.policy(), keyId(), secret()),
+              FeatureLevel.LATEST));
     }
     for (Founder f : identity.founders()) {
       if (f.incarnation() != 0 && metadata.read(txn -> Roster.find(txn, f.name())) == null) {

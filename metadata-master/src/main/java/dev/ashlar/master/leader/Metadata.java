@@ -3,11 +3,14 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.FeatureGate;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
@@ -82,6 +85,11 @@ public final class Metadata {
     };
   }
 
+  /** The feature level that this master has applied. */
+  public int level() {
+    return read(txn -> new Tables(txn).level());
+  }
+
   /** Half a second old at most. */
   public synchronized Topology topology() {
     return world.nanoTime() - topology.atNs > TOPOLOGY_AGE_NS ? reload() : topology.topology;
@@ -101,6 +109,10 @@ public final class Metadata {
 
   /** Completes with the state machine's reply, or fails with a {@link ReplicationException}. */
   public CompletableFuture<Message> propose(LogCommand command) {
+    int needed = FeatureGate.neededLevel(command);
+    if (needed > FeatureLevel.INITIAL && needed > level()) {
+      return CompletableFuture.completedFuture(FeatureGate.refusal(command, level()));
+    }
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
         .thenApply(Metadata::decode);

@@ -25,6 +25,13 @@ final class ClusterCommands {
     this.c = c;
   }
 
+  void init(ContentLogCommand.InitAtLevel m) {
+    if (c.cluster().cluster() == 0) {
+      init(m.init());
+      c.raiseLevel(m.level());
+    }
+  }
+
   void init(LogCommand.InitCluster m) {
     ClusterRow row = c.cluster();
     if (row.cluster() != 0) {

@@ -35,6 +35,9 @@ public sealed interface LogCommand {
   @Tag(2)
   record InitCluster(long cluster, String policy, int keyId, byte[] secret) implements LogCommand {}
 
+  /** Commands about file content and its format. */
+  sealed interface Content extends LogCommand permits ContentLogCommand {}
+
   /**
    * A chunk server is new or was started again, or its address or domain changed.
    *

@@ -14,7 +14,9 @@ import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.function.BiConsumer;
@@ -59,6 +61,7 @@ public final class MetadataState {
     try {
       reply = decision.on(changes);
     } catch (Refusal refusal) {
+      changes.rollBack();
       changes = new Changes(txn, timeNs);
       reply = refusal.reply();
     }
@@ -90,6 +93,8 @@ public final class MetadataState {
           new Packing(c, leases, contents, names, commits, staging, writers).commit(client, m);
       case Command.ReleaseLease m -> writers.release(client, m);
       case Command.Truncate m -> writers.truncate(client, m);
+      case ExtentCommand _ ->
+          throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, "This master cannot edit extent maps");
       case Command.Unlink m -> namespace.unlink(m);
       case Command.Rmdir m -> namespace.rmdir(m);
       case Command.Rename m -> namespace.rename(m);
@@ -108,6 +113,8 @@ public final class MetadataState {
       case ClientCommand _ ->
           throw new IllegalArgumentException("A client's command is not one of the leader's own");
       case LogCommand.InitCluster m -> cluster.init(m);
+      case ContentLogCommand.InitAtLevel m -> cluster.init(m);
+      case ContentLogCommand.RaiseLevel m -> c.raiseLevel(m.level());
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

@@ -8,6 +8,9 @@ import java.util.List;
  * not "." or "..".
  */
 public sealed interface Command {
+  /** Commands that are declared in other files. */
+  sealed interface Extension extends Command permits ExtentCommand {}
+
   /**
    * First command of a client: makes room for its retry results. Answered by {@link
    * MasterReply.Done}.

@@ -169,6 +169,9 @@ public sealed interface MasterReply extends Message {
   /** Bytes of a pack that are a file's. */
   record PackFile(long inode, long offset, long length) {}
 
+  /** Replies about file content and its format. */
+  sealed interface Content extends MasterReply permits ExtentReply, FeatureReply {}
+
   /**
    * What a chunk server is to do.
    *

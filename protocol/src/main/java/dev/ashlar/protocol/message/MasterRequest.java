@@ -174,6 +174,9 @@ public sealed interface MasterRequest extends Message {
   @Tag(121)
   record Open(String path, boolean followLast, int count, long client) implements MasterRequest {}
 
+  /** Requests about file content and its format. */
+  sealed interface Content extends MasterRequest permits ExtentRequest, FeatureRequest {}
+
   /**
    * From a chunk server, about once a second and at once when a task ended or a disk changed.
    * Answered by {@link MasterReply.Orders}.

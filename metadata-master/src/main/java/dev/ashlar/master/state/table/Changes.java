@@ -11,7 +11,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.message.Attr;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Typed writing of the tables for one command. Keeps what belongs together in step: a chunk row
  * with its index row, the counts of its group and of the cluster, and the deletion of what it
- * replaces. The cluster row, inode rows and counts are held back until {@link #flush}.
+ * replaces. The cluster row, inode rows and counts are held back until {@link #flush}; other rows
+ * are written at once, so that scans see them, and {@link #rollBack} restores them.
  */
 public final class Changes extends Tables {
   private final WriteTxn txn;
@@ -27,15 +31,20 @@ public final class Changes extends Tables {
   private final Map<Long, Counts> counts = new TreeMap<>();
   private final Map<Long, Optional<InodeRow>> inodes = new TreeMap<>();
   private final Map<Long, Optional<GroupRow>> groups = new TreeMap<>();
-  private final ClusterRow before;
+  private final List<Undo> undo = new ArrayList<>();
+  private final ClusterHeader before;
   private ClusterRow cluster;
+  private int level;
+
+  private record Undo(byte[] key, byte @Nullable [] value) {}
 
   public Changes(WriteTxn txn, long timeNs) {
     super(txn);
     this.txn = txn;
-    before = super.cluster();
-    nowNs = Math.max(before.timeNs(), timeNs);
-    cluster = Clusters.time(before, nowNs);
+    before = header();
+    level = before.level();
+    nowNs = Math.max(before.row().timeNs(), timeNs);
+    cluster = Clusters.time(before.row(), nowNs);
   }
 
   /** The command's time: never before that of an earlier command. */
@@ -44,26 +53,59 @@ public final class Changes extends Tables {
   }
 
   public void flush() {
-    if (!cluster.equals(before)) {
-      txn.put(Table.CLUSTER.key(), Encoding.encode(cluster));
+    ClusterHeader after = new ClusterHeader(cluster, level);
+    if (!after.equals(before)) {
+      txn.put(Table.CLUSTER.key(), after.encode());
     }
     inodes.forEach((inode, row) -> {
       byte[] key = Table.INODES.key(inode);
-      row.ifPresentOrElse(r -> put(key, r), () -> delete(key));
+      row.ifPresentOrElse(r -> txn.put(key, Encoding.encode(r)), () -> txn.delete(key));
     });
     counts.forEach((group, c) -> txn.put(Table.GROUP_COUNTS.key(group), Encoding.encode(c.row())));
   }
 
+  /** Restores every row that was written. This object must not be used afterwards. */
+  public void rollBack() {
+    for (Undo old : undo.reversed()) {
+      if (old.value == null) {
+        txn.delete(old.key);
+      } else {
+        txn.put(old.key, old.value);
+      }
+    }
+  }
+
   public void put(byte[] key, Record row) {
-    txn.put(key, Encoding.encode(row));
+    put(key, Encoding.encode(row));
   }
 
   public void put(byte[] key, byte[] value) {
+    undo.add(new Undo(key, txn.get(key)));
     txn.put(key, value);
   }
 
   public void delete(byte[] key) {
-    txn.delete(key);
+    byte[] old = txn.get(key);
+    if (old != null) {
+      undo.add(new Undo(key, old));
+      txn.delete(key);
+    }
+  }
+
+  @Override
+  public int level() {
+    return level;
+  }
+
+  /** Raises the feature level; it never falls. */
+  public void raiseLevel(int to) {
+    level = Math.max(level, to);
+  }
+
+  /** Replaces the row of a committed chunk, as {@link #chunkById} returned it. */
+  public void updateChunk(ChunkRow old, ChunkRow row) {
+    ChunkOwner owner = Objects.requireNonNull(owner(old.group(), old.chunk()));
+    putChunk(owner.inode(), owner.index(), old, row, groupOf(row));
   }
 
   @Override

@@ -17,14 +17,16 @@ import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Typed reading of the tables in one transaction. */
 public class Tables {
-  private static final ClusterRow NEW_CLUSTER = new ClusterRow(0, "", 0, 2, 1, 1, 1, 0, 0, 0, 0, 0);
 
   private final ReadTxn txn;
 
@@ -90,9 +92,57 @@ public class Tables {
     return txn.get(key);
   }
 
+  final ClusterHeader header() {
+    byte[] value = txn.get(Table.CLUSTER.key());
+    return value == null ? ClusterHeader.NEW : ClusterHeader.decode(value);
+  }
+
   public ClusterRow cluster() {
-    ClusterRow row = get(ClusterRow.class, Table.CLUSTER.key());
-    return row == null ? NEW_CLUSTER : row;
+    return header().row();
+  }
+
+  /** The cluster's {@link FeatureLevel}. */
+  public int level() {
+    return header().level();
+  }
+
+  /** Refuses unless the cluster is at this level; {@code feature} starts the message. */
+  public final void requireLevel(int needed, String feature) {
+    if (level() < needed) {
+      throw new Refusal(
+          ErrorCode.UNSUPPORTED_VERSION, FeatureLevel.tooLow(level(), needed, feature));
+    }
+  }
+
+  /** A committed chunk, in terms of its placement group as it is now. */
+  public final @Nullable ChunkRow chunkById(long group, long chunk) {
+    ChunkOwner owner = owner(group, chunk);
+    return owner == null ? null : rowOf(owner);
+  }
+
+  /** Up to {@code limit} committed chunks of a group in id order, from {@code fromChunk} on. */
+  public final List<ChunkRow> chunksOfGroup(long group, long fromChunk, int limit) {
+    return page(
+            ChunkOwner.class,
+            Table.CHUNK_INDEX.key(group),
+            Table.CHUNK_INDEX.key(group, fromChunk),
+            limit)
+        .stream()
+        .map(f -> rowOf(f.row()))
+        .toList();
+  }
+
+  private ChunkRow rowOf(ChunkOwner owner) {
+    return Objects.requireNonNull(chunk(owner.inode(), owner.index()), "indexed chunk");
+  }
+
+  /** Up to {@code limit} existing files whose current version refers to a chunk. */
+  public final List<Long> filesOfChunk(long group, long chunk, int limit) {
+    ChunkOwner owner = owner(group, chunk);
+    if (owner == null || inode(owner.inode()) == null) {
+      return List.of();
+    }
+    return pack(owner.inode()) == null ? List.of(owner.inode()) : packFiles(owner.inode(), limit);
   }
 
   public @Nullable InodeRow inode(long inode) {

@@ -1,0 +1,39 @@
+package dev.ashlar.protocol;
+
+/**
+ * The levels of the replicated state. A log entry is applied under the level that the cluster had
+ * when it was written. The level only rises, and only once every server supports the new one.
+ */
+public final class FeatureLevel {
+  /** Append-only files made of fixed chunks, and packs of small files. */
+  public static final int INITIAL = 1;
+
+  /** Files are extent maps over reference-counted chunks. */
+  public static final int EXTENTS = 2;
+
+  /** The highest level that this program supports. New clusters start here. */
+  public static final int LATEST = EXTENTS;
+
+  private FeatureLevel() {}
+
+  /**
+   * Fails with UNSUPPORTED_VERSION if {@code level} is below {@code needed}.
+   *
+   * @param feature subject of the error message, for example "Cloning a file"
+   */
+  public static void require(int level, int needed, String feature) throws AshlarException {
+    if (level < needed) {
+      throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, tooLow(level, needed, feature));
+    }
+  }
+
+  /** The message of {@link #require}. */
+  public static String tooLow(int level, int needed, String feature) {
+    return feature
+        + " needs feature level "
+        + needed
+        + ", but the cluster is at level "
+        + level
+        + ": update every server, then run 'ashlar upgrade'";
+  }
+}

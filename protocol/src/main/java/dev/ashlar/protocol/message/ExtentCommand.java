@@ -1,0 +1,163 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+
+/**
+ * Commands that edit extent maps. All need {@link dev.ashlar.protocol.FeatureLevel#EXTENTS}.
+ *
+ * <p>A writer stages chunks in <em>slots</em>: non-negative numbers of its own choice, which travel
+ * as {@link ChunkPlace#index} and {@link CommittedChunk#index} and say nothing about file offsets.
+ * A staged chunk stays until it is committed or discarded, its slot is reused, or the lease ends.
+ */
+public sealed interface ExtentCommand extends Command.Extension {
+  /** Stands for the current version of a file. */
+  long LATEST = -1;
+
+  /** Most edits or moves in one command. */
+  int MAX_EDITS = 16_384;
+
+  /** Most chunks committed by one command. */
+  int MAX_CHUNKS = 4_096;
+
+  /** Most edits or cloned extents that become visible in one atomic step. */
+  int MAX_ATOMIC_EDITS = 262_144;
+
+  /**
+   * New chunks in {@code count} (up to 256) consecutive slots.
+   *
+   * @param policy the policy that the writer will encode with
+   * @param useReserve the write frees space (compaction), so it may use the reserved capacity
+   * @param avoidGroups placement groups that just failed the writer
+   * @param groups empty from the client; the leader fills in one placement group per chunk
+   */
+  record Allocation(
+      String policy,
+      int firstSlot,
+      int count,
+      boolean useReserve,
+      long[] avoidGroups,
+      long[] groups) {
+    public static final Allocation NONE = of("", 0, 0, false);
+
+    public static Allocation of(String policy, int firstSlot, int count, boolean useReserve) {
+      return new Allocation(policy, firstSlot, count, useReserve, new long[0], new long[0]);
+    }
+
+    public Allocation withGroups(long[] chosen) {
+      return new Allocation(policy, firstSlot, count, useReserve, avoidGroups, chosen);
+    }
+  }
+
+  /** Maps a file range to bytes of the chunk in {@code slot}, or makes it a hole. */
+  record Edit(long offset, long length, int slot, long chunkOffset) {
+    public static final int HOLE = -1;
+
+    public static Edit hole(long offset, long length) {
+      return new Edit(offset, length, HOLE, 0);
+    }
+  }
+
+  /** Stages chunks and discards others. Answered by {@link MasterReply.Allocated}. */
+  @Tag(1000)
+  record AllocateChunks(long inode, long epoch, Allocation allocation, int[] discardSlots)
+      implements ExtentCommand {}
+
+  /**
+   * Stores one part of a commit that is too large for one command. Parts are numbered from 0;
+   * sending a number again replaces that part. Answered by {@link MasterReply.Done}.
+   */
+  @Tag(1001)
+  record StageEdits(long inode, long epoch, int part, List<CommittedChunk> chunks, List<Edit> edits)
+      implements ExtentCommand {}
+
+  /**
+   * Publishes the next version of a file, or changes nothing. Edits apply in order, so later ones
+   * win; then the file is cut or extended to {@code size}. A listed chunk that no extent refers to
+   * is deleted. Answered by {@link ExtentReply.Committed}.
+   *
+   * @param baseVersion CONFLICT if the content changed after this version; {@link #LATEST} for any
+   * @param parts how many {@link StageEdits} parts precede the chunks and edits given here
+   * @param modifiedNs 0 for the time of the commit
+   * @param link the name for a staged file, or {@link Command.Link#NONE}
+   * @param release whether the lease ends
+   * @param next chunks to stage afterwards; skipped without an error if they cannot be placed
+   */
+  @Tag(1002)
+  record CommitExtents(
+      long inode,
+      long epoch,
+      long baseVersion,
+      int parts,
+      List<CommittedChunk> chunks,
+      List<Edit> edits,
+      long size,
+      long modifiedNs,
+      Command.Link link,
+      boolean release,
+      Allocation next)
+      implements ExtentCommand {
+    public CommitExtents withNext(Allocation allocation) {
+      return new CommitExtents(
+          inode,
+          epoch,
+          baseVersion,
+          parts,
+          chunks,
+          edits,
+          size,
+          modifiedNs,
+          link,
+          release,
+          allocation);
+    }
+  }
+
+  /**
+   * Makes a range of the leased file share the chunks and holes of a range of {@code source}, as a
+   * new version. The file grows to cover the range; bytes past the source's end count as a hole.
+   * The source needs no lease and may be the same file. Answered by {@link ExtentReply.Cloned}.
+   *
+   * @param sourceVersion a pinned version, or {@link #LATEST}
+   * @param atomic true: the whole range, or TOO_LARGE beyond {@link #MAX_ATOMIC_EDITS} extents;
+   *     false: a prefix of bounded cost, after which the caller sends the rest
+   */
+  @Tag(1003)
+  record CloneRange(
+      long inode,
+      long epoch,
+      long offset,
+      long source,
+      long sourceVersion,
+      long sourceOffset,
+      long length,
+      boolean atomic)
+      implements ExtentCommand {}
+
+  /** Bytes of a committed chunk that were copied to {@code toOffset} of the chunk in a slot. */
+  record Move(
+      long group,
+      long chunk,
+      long version,
+      long chunkOffset,
+      long length,
+      int slot,
+      long toOffset) {}
+
+  /**
+   * Points every extent that still refers to the copied bytes at the copy: in all files and all
+   * pinned versions. Versions and times do not change. A move to another policy applies only to
+   * files that have that policy. Answered by {@link ExtentReply.Relocated}.
+   *
+   * @param inode any file leased by the caller, usually unnamed, under which the chunks are staged
+   */
+  @Tag(1004)
+  record Relocate(long inode, long epoch, List<CommittedChunk> chunks, List<Move> moves)
+      implements ExtentCommand {}
+
+  /**
+   * Sets the policy of a file, even one that is being written. Its data keeps the old encoding
+   * until it is relocated. Answered by {@link MasterReply.AttrReply}.
+   */
+  @Tag(1005)
+  record SetFilePolicy(long inode, String policy) implements ExtentCommand {}
+}

@@ -1,0 +1,55 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+
+/** Queries about extent maps. They are answered at every feature level. */
+public sealed interface ExtentRequest extends MasterRequest.Content {
+  /** The largest {@code limit} of any query here. */
+  int MAX_LIMIT = 10_000;
+
+  /** {@link GetExtents} of the current version of a path, from offset 0. */
+  @Tag(1010)
+  record OpenExtents(String path, boolean followLast, int limit, long client)
+      implements ExtentRequest {}
+
+  /**
+   * The extents of one version that overlap a range, clipped to it. VERSION_GONE if the version was
+   * not pinned and has been reclaimed. Answered by {@link ExtentReply.Extents}.
+   *
+   * @param version {@link ExtentCommand#LATEST}, or an earlier one, also of a deleted file
+   * @param length {@link Long#MAX_VALUE} for all that follows
+   * @param client if not 0, the version is pinned for one lease term; see {@link Renew}
+   */
+  @Tag(1011)
+  record GetExtents(long inode, long version, long offset, long length, int limit, long client)
+      implements ExtentRequest {}
+
+  /** A version of a file that a reader has open. */
+  record Pin(long inode, long version) {}
+
+  /** Renews leases and pins for one lease term. Answered by {@link MasterReply.Alive}. */
+  @Tag(1012)
+  record Renew(long client, long[] epochs, List<Pin> pins) implements ExtentRequest {}
+
+  /** Answered by {@link ExtentReply.FileUsage}. */
+  @Tag(1013)
+  record GetUsage(long inode) implements ExtentRequest {}
+
+  /**
+   * Files that are fragmented or have data under another policy than their own, in inode order.
+   * Answered by {@link ExtentReply.FileCandidates}.
+   */
+  @Tag(1014)
+  record ListFileCandidates(long after, int limit) implements ExtentRequest {}
+
+  /**
+   * Chunks of which less than three quarters are referenced, and small packs, in id order. Answered
+   * by {@link ExtentReply.ChunkCandidates}.
+   */
+  @Tag(1015)
+  record ListChunkCandidates(long after, int limit) implements ExtentRequest {}
+
+  /** Answered by {@link ExtentReply.LiveRanges}, or NOT_FOUND once nothing refers to the chunk. */
+  @Tag(1016)
+  record GetLiveRanges(long group, long chunk) implements ExtentRequest {}
+}
