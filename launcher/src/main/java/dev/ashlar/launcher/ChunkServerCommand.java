@@ -93,6 +93,9 @@ final class ChunkServerCommand implements CliCommand {
     options.addOption(
         ServerArguments.option(
             "rebuild-busy-rate", "SIZE", "the same while clients are served (default 256m)"));
+    options.addOption(
+        ServerArguments.option(
+            "host", "LABEL", "the machine it runs on (default: host name and machine id)"));
     return options;
   }
 
@@ -151,7 +154,8 @@ final class ChunkServerCommand implements CliCommand {
               a.size("rebuild-busy-rate", r.busyBytesPerSecond()),
               r.rangeBytes(),
               r.slowSource()),
-          ChunkServerConfig.REPORT_BLOCKS);
+          ChunkServerConfig.REPORT_BLOCKS,
+          a.text("host", HostIdentity.detect(name)));
     } catch (IllegalArgumentException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);
     }

@@ -64,6 +64,7 @@ final class SimDisk {
   private final Map<Long, Long> sealed = new HashMap<>();
   private final long disk;
   private long cluster;
+  private byte[] stamp = new byte[0];
   private @Nullable SimIndex index;
   private boolean trusted;
   private long capacity;
@@ -84,6 +85,14 @@ final class SimDisk {
 
   void cluster(long id) {
     cluster = id;
+  }
+
+  byte[] stamp() {
+    return stamp;
+  }
+
+  void stamp(byte[] next) {
+    stamp = next;
   }
 
   Faults faults() {

@@ -71,6 +71,17 @@ final class SimHome implements DiskHome {
   }
 
   @Override
+  public byte[] readStamp() {
+    return disk.stamp();
+  }
+
+  @Override
+  public void writeStamp(byte[] stamp) throws IOException {
+    io.require();
+    disk.stamp(stamp);
+  }
+
+  @Override
   public OrderedStore openIndex() {
     return disk.index();
   }

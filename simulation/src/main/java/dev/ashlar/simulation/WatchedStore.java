@@ -287,6 +287,11 @@ final class WatchedStore implements BlockStore {
   }
 
   @Override
+  public void storeStamp(byte[] stamp) throws IOException {
+    store.storeStamp(stamp);
+  }
+
+  @Override
   public DiskReport report() {
     return store.report();
   }

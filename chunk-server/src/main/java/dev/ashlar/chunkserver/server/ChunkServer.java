@@ -32,9 +32,12 @@ public final class ChunkServer implements AutoCloseable {
   /** Blocks that wait to be re-read after a failed read; others are found by the scrub. */
   private static final int SUSPECTS = 256;
 
+  private static final int FEATURE_LEVEL = 2;
+
   private final ChunkServerConfig config;
   private final World world;
   private final long boot;
+  private final String listenHost;
   private final long startedMs;
   private final Deque<Part> parts = new ArrayDeque<>();
   private final Set<Long> reporting = ConcurrentHashMap.newKeySet();
@@ -44,6 +47,7 @@ public final class ChunkServer implements AutoCloseable {
   private final Outbox outbox = new Outbox(this::nudge);
   private final InetSocketAddress address;
   private final Disks disks;
+  private final PeerProber prober;
   private final TaskRunner tasks;
   private final BlockReporter reporter;
 
@@ -54,6 +58,9 @@ public final class ChunkServer implements AutoCloseable {
 
   /** Heartbeats made so far; belongs to the link's thread. */
   private long beats;
+
+  /** The disks in the heartbeat that is being answered; belongs to the link's thread. */
+  private List<DiskReport> reported = List.of();
 
   private volatile @Nullable List<DiskReport> lastReports;
   private volatile @Nullable RpcHandler handler;
@@ -77,6 +84,7 @@ public final class ChunkServer implements AutoCloseable {
   private ChunkServer(ChunkServerConfig config, Outside outside) throws IOException {
     this.config = config;
     world = outside.world();
+    listenHost = config.bind().getHostString();
     boot = world.secure().nextLong() >>> 1;
     startedMs = world.wallMs();
     gate = new TokenGate(world::wallMs);
@@ -96,6 +104,9 @@ public final class ChunkServer implements AutoCloseable {
       own(masters);
       Outside.Sender others = outside.servers(config.name());
       own(others);
+      Outside.Sender probes = outside.servers(config.name());
+      own(probes);
+      prober = new PeerProber(probes);
       disks = Disks.open(config.name(), config.disks(), outside::open, world);
       openDisks = disks;
       ClientLoad load = new ClientLoad(world::nanoTime);
@@ -156,9 +167,11 @@ public final class ChunkServer implements AutoCloseable {
 
   /** host:port as the masters and everybody else know it. */
   public String advertised() {
-    return config.advertise().isEmpty()
-        ? address.getAddress().getHostAddress() + ":" + address.getPort()
-        : config.advertise();
+    if (!config.advertise().isEmpty()) {
+      return config.advertise();
+    }
+    // A name stays a name: here it may resolve to an address that is useless elsewhere.
+    return listenHost + ":" + address.getPort();
   }
 
   /**
@@ -221,18 +234,23 @@ public final class ChunkServer implements AutoCloseable {
   private MasterRequest.Heartbeat heartbeat(Outbox.Batch batch) {
     mind();
     minders.forEach(DiskMinder::watch);
+    reported = disks.reports();
     return new MasterRequest.Heartbeat(
         config.name(),
         advertised(),
         config.domain(),
         boot,
-        disks.reports(),
+        reported,
         batch.results(),
         batch.bad(),
         tasks.freeSlots(),
         ++beats,
         tasks.open(),
-        startedMs);
+        startedMs,
+        FEATURE_LEVEL,
+        config.host(),
+        List.of(),
+        prober.takeResults());
   }
 
   /** On the link's thread: nothing here waits. */
@@ -243,9 +261,15 @@ public final class ChunkServer implements AutoCloseable {
       if (d.fresh()) {
         chore(joining, d.id(), d::adopt);
       }
+      // A stamp that the leader has not seen yet must not be overwritten.
+      boolean seen = reported.stream().anyMatch(r -> r.disk() == d.id() && r.history() != null);
+      if (seen && !d.foreign() && orders.stamp().length > 0) {
+        d.stamp(orders.stamp());
+      }
     }
     gate.keys(orders.keys());
     gate.clock(orders.clockMs());
+    prober.start(orders.probes());
     orders.tasks().forEach(tasks::accept);
     for (long disk : orders.wanted()) {
       report(disk);

@@ -21,6 +21,7 @@ import java.util.Set;
  * @param timing periods and time limits
  * @param rebuild limits of the rebuild worker
  * @param reportBlocks most blocks that one report names: a message has a largest size
+ * @param host identifies the machine: servers with the same value fail together
  */
 public record ChunkServerConfig(
     String name,
@@ -31,7 +32,8 @@ public record ChunkServerConfig(
     String domain,
     Timing timing,
     RebuildLimits rebuild,
-    int reportBlocks) {
+    int reportBlocks,
+    String host) {
 
   /** About half a megabyte. */
   public static final int REPORT_BLOCKS = 20_000;
@@ -171,6 +173,20 @@ public record ChunkServerConfig(
     }
   }
 
+  /** For a server that is a host of its own. */
+  public ChunkServerConfig(
+      String name,
+      InetSocketAddress bind,
+      String advertise,
+      List<String> masters,
+      List<DiskDir> disks,
+      String domain,
+      Timing timing,
+      RebuildLimits rebuild,
+      int reportBlocks) {
+    this(name, bind, advertise, masters, disks, domain, timing, rebuild, reportBlocks, name);
+  }
+
   /** All defaults; the failure domain is the server itself. */
   public static ChunkServerConfig of(
       String name, InetSocketAddress bind, List<String> masters, List<Path> disks) {
@@ -181,21 +197,26 @@ public record ChunkServerConfig(
 
   public ChunkServerConfig withTiming(Timing t) {
     return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, domain, t, rebuild, reportBlocks);
+        name, bind, advertise, masters, disks, domain, t, rebuild, reportBlocks, host);
   }
 
   public ChunkServerConfig withRebuild(RebuildLimits r) {
     return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, domain, timing, r, reportBlocks);
+        name, bind, advertise, masters, disks, domain, timing, r, reportBlocks, host);
   }
 
   public ChunkServerConfig withDomain(String d) {
     return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, d, timing, rebuild, reportBlocks);
+        name, bind, advertise, masters, disks, d, timing, rebuild, reportBlocks, host);
   }
 
   public ChunkServerConfig withDisks(List<DiskDir> d) {
     return new ChunkServerConfig(
-        name, bind, advertise, masters, d, domain, timing, rebuild, reportBlocks);
+        name, bind, advertise, masters, d, domain, timing, rebuild, reportBlocks, host);
+  }
+
+  public ChunkServerConfig withHost(String h) {
+    return new ChunkServerConfig(
+        name, bind, advertise, masters, disks, domain, timing, rebuild, reportBlocks, h);
   }
 }

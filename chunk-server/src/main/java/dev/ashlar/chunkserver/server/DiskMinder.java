@@ -25,6 +25,7 @@ final class DiskMinder {
   private final ServedDisk disk;
   private final Timing timing;
   private final DiskScrub scrub;
+  private final StampWriter stamps;
   private final Outbox outbox;
   private final Runnable news;
   private final String name;
@@ -58,6 +59,7 @@ final class DiskMinder {
     this.timing = timing;
     this.outbox = outbox;
     this.news = news;
+    stamps = new StampWriter(disk, world);
     // The wall clock of now, but one that nobody sets back: the scrub would wait for as long.
     long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
     clockMs = () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
@@ -109,6 +111,7 @@ final class DiskMinder {
       LOG.debug("The watch of the disk in {} was interrupted", disk.path());
     } finally {
       if (told != DiskState.FAILED && !disk.foreign()) {
+        stamps.flush();
         scrub.save();
       }
     }
@@ -150,6 +153,7 @@ final class DiskMinder {
 
   private void look() {
     disk.store().check();
+    stamps.flushIfDue();
     for (BadBlock b : disk.store().takeBad()) {
       outbox.bad(b);
       scrub.damaged(b.block());

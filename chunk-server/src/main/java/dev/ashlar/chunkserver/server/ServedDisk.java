@@ -3,13 +3,16 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import dev.ashlar.protocol.message.ScrubReport;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +30,11 @@ final class ServedDisk {
   private volatile String hung = "";
   private volatile String notice = "";
   private String refusal = "";
+
+  /** The latest stamp from the masters, possibly not stored yet; empty if none came. */
+  private volatile byte[] stamp = new byte[0];
+
+  private volatile @Nullable ScrubReport scrub;
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
   ServedDisk(DiskDir dir, BlockStore store, DiskLane lane) {
@@ -126,6 +134,18 @@ final class ServedDisk {
     return taken;
   }
 
+  byte[] stamp() {
+    return stamp;
+  }
+
+  void stamp(byte[] latest) {
+    stamp = latest;
+  }
+
+  void scrub(ScrubReport progress) {
+    scrub = progress;
+  }
+
   DiskReport report() {
     DiskReport r = store.report();
     if (foreign()) {
@@ -134,10 +154,14 @@ final class ServedDisk {
     if (!hung.isEmpty() && r.state() != DiskState.FAILED) {
       return with(r, DiskState.FAILED, hung);
     }
-    return r.error().isEmpty() && !notice.isEmpty() ? with(r, r.state(), notice) : r;
+    return with(r, r.state(), r.error().isEmpty() ? notice : r.error());
   }
 
-  private static DiskReport with(DiskReport r, DiskState state, String error) {
+  private DiskReport with(DiskReport r, DiskState state, String error) {
+    DiskHistory history = r.history();
+    if (history != null && stamp.length > 0) {
+      history = new DiskHistory(history.cluster(), history.highestChunk(), stamp);
+    }
     return new DiskReport(
         r.disk(),
         r.path(),
@@ -146,6 +170,9 @@ final class ServedDisk {
         r.usedBytes(),
         r.freeBytes(),
         r.blocks(),
-        error);
+        error,
+        history,
+        r.fileSystem(),
+        scrub);
   }
 }

@@ -44,6 +44,9 @@ public interface BlockStore extends AutoCloseable {
    */
   void adopt(long clusterId) throws IOException;
 
+  /** Stores the masters' stamp durably. Blocks; a failure does not fail the disk. */
+  void storeStamp(byte[] stamp) throws IOException;
+
   /**
    * Checks the payload against its CRCs and adds it to a staged block. The buffers (direct; their
    * remaining bytes, in order) belong to the store until the future is done. The answer is the

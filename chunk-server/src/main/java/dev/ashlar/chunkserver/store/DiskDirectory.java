@@ -13,7 +13,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
@@ -28,6 +27,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * disk.identity   text: format, disk, cluster, crc (CRC32C of the lines before it, hex)
+ * masters.stamp   text: the masters' stamp in hex, a space, CRC32C of that hex text
  * lock            locked while in use
  * log/            segment files
  * index/          LMDB, and the boot it is written in, or that all of it was synced
@@ -40,6 +40,7 @@ final class DiskDirectory implements DiskHome {
   private static final String LOST_AND_FOUND = "lost+found";
 
   private static final String IDENTITY = "disk.identity";
+  private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
   private static final String LOG = "log";
   private static final String INDEX = "index";
@@ -196,22 +197,9 @@ final class DiskDirectory implements DiskHome {
   private static void write(Path directory, Identity identity) throws IOException {
     String text =
         "format=" + FORMAT + "\ndisk=" + identity.disk() + "\ncluster=" + identity.cluster() + "\n";
-    Path fresh = directory.resolve(IDENTITY + ".new");
-    try (FileChannel file =
-        FileChannel.open(
-            fresh,
-            StandardOpenOption.CREATE,
-            StandardOpenOption.WRITE,
-            StandardOpenOption.TRUNCATE_EXISTING)) {
-      ByteBuffer bytes =
-          ByteBuffer.wrap((text + "crc=" + crc(text) + "\n").getBytes(StandardCharsets.UTF_8));
-      while (bytes.hasRemaining()) {
-        file.write(bytes);
-      }
-      file.force(true);
-    }
-    Files.move(fresh, directory.resolve(IDENTITY), StandardCopyOption.ATOMIC_MOVE);
-    RealDiskIo.syncDirectory(directory);
+    AtomicFile.replace(
+        directory.resolve(IDENTITY),
+        (text + "crc=" + crc(text) + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
   private static String crc(String text) {
@@ -236,6 +224,41 @@ final class DiskDirectory implements DiskHome {
   @Override
   public long disk() {
     return disk;
+  }
+
+  @Override
+  public byte[] readStamp() throws IOException {
+    Path file = directory.resolve(STAMP);
+    if (Files.notExists(file)) {
+      return new byte[0];
+    }
+    try {
+      String[] fields = Files.readString(file).strip().split(" ", -1);
+      if (fields.length == 2 && fields[1].equals(crc(fields[0]))) {
+        return HexFormat.of().parseHex(fields[0]);
+      }
+      LOGGER.warn("Ignoring {}: checksum mismatch", file);
+    } catch (IOException e) {
+      LOGGER.warn("Ignoring {}: {}", file, e.toString());
+    }
+    return new byte[0];
+  }
+
+  @Override
+  public void writeStamp(byte[] stamp) throws IOException {
+    check();
+    String hex = HexFormat.of().formatHex(stamp);
+    AtomicFile.replace(
+        directory.resolve(STAMP), (hex + " " + crc(hex) + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  @Override
+  public Mount mount() throws IOException {
+    Mount local = Mount.of(directory);
+    String boot = boot();
+    return boot == null || local.equals(Mount.UNKNOWN)
+        ? Mount.UNKNOWN
+        : new Mount(local.point(), local.type(), boot.strip() + "/" + local.pool());
   }
 
   @Override

@@ -52,6 +52,17 @@ public interface DiskHome extends AutoCloseable {
   /** Makes the next start build the index from the log. */
   void distrustIndex() throws IOException;
 
+  /** The masters' stamp as last stored; empty if there is none or it is damaged. */
+  byte[] readStamp() throws IOException;
+
+  /** Replaces the stamp, durably and atomically. */
+  void writeStamp(byte[] stamp) throws IOException;
+
+  /** The file system that the disk is on; its pool is unique across machines. */
+  default Mount mount() throws IOException {
+    return Mount.UNKNOWN;
+  }
+
   OrderedStore openIndex() throws IOException;
 
   DiskIo openLog() throws IOException;

@@ -9,7 +9,9 @@ import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkReply.Blocks;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
+import dev.ashlar.protocol.message.FileSystemReport;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
+import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
@@ -40,6 +42,8 @@ public final class DiskStore implements BlockStore {
   private final DiskQueue queue;
   private final World world;
   private final DiskLoop loop;
+  private final Mount mount;
+  private volatile byte[] stamp;
   private World.@Nullable Running thread;
   private volatile @Nullable AshlarException failure;
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -50,8 +54,11 @@ public final class DiskStore implements BlockStore {
       StoreState state,
       StoreCore core,
       DiskOptions options,
-      World world) {
+      World world)
+      throws IOException {
     this.world = world;
+    this.mount = directory.mount();
+    this.stamp = directory.readStamp();
     this.directory = directory;
     this.io = io;
     this.state = state;
@@ -175,6 +182,13 @@ public final class DiskStore implements BlockStore {
   }
 
   @Override
+  public void storeStamp(byte[] next) throws IOException {
+    requireHealthy();
+    directory.writeStamp(next);
+    stamp = next;
+  }
+
+  @Override
   public CompletableFuture<Long> write(BlockWrite write, ByteBuffer... payload) {
     return queue.submit(c -> c.write(write, payload), bytes(payload), false);
   }
@@ -284,12 +298,14 @@ public final class DiskStore implements BlockStore {
     long total = 0;
     long free = 0;
     String full = null;
+    FileSystemReport fileSystem = null;
     try {
-      total =
-          options.capacityBytes() > 0
-              ? Math.min(options.capacityBytes(), io.totalBytes())
-              : io.totalBytes();
+      long size = io.totalBytes();
+      total = options.capacityBytes() > 0 ? Math.min(options.capacityBytes(), size) : size;
       free = Math.max(0, io.usableBytes() - options.reserveBytes());
+      if (!mount.equals(Mount.UNKNOWN)) {
+        fileSystem = new FileSystemReport(mount.poolId(), mount.point(), size, free);
+      }
       free =
           options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
       full = core.full(1 << 20);
@@ -307,7 +323,10 @@ public final class DiskStore implements BlockStore {
         used,
         failed == null ? free : 0,
         state.totals.blocks(),
-        error);
+        error,
+        new DiskHistory(clusterId(), state.highestChunk(), stamp),
+        fileSystem,
+        null);
   }
 
   @Override

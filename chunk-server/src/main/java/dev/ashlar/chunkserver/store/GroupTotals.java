@@ -15,7 +15,10 @@ final class GroupTotals {
   private final Map<Long, GroupDigest> groups = new ConcurrentHashMap<>();
   private final AtomicLong blocks = new AtomicLong();
 
+  private final AtomicLong highestChunk = new AtomicLong();
+
   void add(BlockRow row) {
+    highestChunk.accumulateAndGet(row.key().chunk(), Math::max);
     change(row, 1);
   }
 
@@ -41,5 +44,10 @@ final class GroupTotals {
 
   long blocks() {
     return blocks.get();
+  }
+
+  /** The highest chunk id added since the disk was opened. */
+  long highestChunk() {
+    return highestChunk.get();
   }
 }

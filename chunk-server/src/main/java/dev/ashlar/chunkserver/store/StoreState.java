@@ -88,6 +88,18 @@ final class StoreState {
         .values();
   }
 
+  /** At least the highest chunk id of any block here, staged or sealed. Any thread. */
+  long highestChunk() {
+    // In the order in which a block moves, so that none is missed.
+    long unsealed = Math.max(lastChunk(staged), lastChunk(sealing));
+    return Math.max(unsealed, totals.highestChunk());
+  }
+
+  private static long lastChunk(NavigableMap<BlockKey, Staged> blocks) {
+    var last = blocks.lastEntry();
+    return last == null ? 0 : last.getKey().chunk();
+  }
+
   boolean stagedChunk(long chunk) {
     BlockKey next = staged.ceilingKey(new BlockKey(chunk, Long.MIN_VALUE, 0));
     return next != null && next.chunk() == chunk;

@@ -39,7 +39,7 @@ final class ServerFixture implements AutoCloseable {
     ChunkServerConfig c =
         ChunkServerConfig.of(
             name,
-            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0),
             List.of(master.address()),
             List.of(Path.of("unused")));
     RebuildLimits limits =

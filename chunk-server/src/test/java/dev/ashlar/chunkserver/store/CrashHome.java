@@ -81,4 +81,14 @@ final class CrashHome implements DiskHome {
 
   @Override
   public void close() throws IOException {}
+
+  @Override
+  public byte[] readStamp() {
+    return new byte[0];
+  }
+
+  @Override
+  public void writeStamp(byte[] stamp) {
+    throw new UnsupportedOperationException("Crash tests run without a master");
+  }
 }

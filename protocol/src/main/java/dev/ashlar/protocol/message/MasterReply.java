@@ -180,6 +180,10 @@ public sealed interface MasterReply extends Message {
    * @param wanted disks whose {@link MasterRequest.BlockDigests} the master wants now
    * @param masters client addresses of all masters, which may be others than at the server's start
    * @param clockMs the leader's wall clock, ms since 1970: what its tokens expire by; 0 if unknown
+   * @param stamp opaque, to be kept on every disk whose history was reported; empty for no change
+   * @param held blank paths of the heartbeat that must not be formatted
+   * @param scrubRequest grows each time an operator starts a scrub
+   * @param probes other chunk servers whose advertised address is to be tried
    */
   @Tag(350)
   record Orders(
@@ -188,8 +192,43 @@ public sealed interface MasterReply extends Message {
       List<Task> tasks,
       long[] wanted,
       List<String> masters,
-      long clockMs)
-      implements MasterReply {}
+      long clockMs,
+      byte[] stamp,
+      List<DiskHold> held,
+      long scrubRequest,
+      List<Probe> probes)
+      implements MasterReply {
+    /** As a master of feature level 1 sends them. */
+    public Orders(
+        long cluster,
+        List<TokenKey> keys,
+        List<Task> tasks,
+        long[] wanted,
+        List<String> masters,
+        long clockMs) {
+      this(cluster, keys, tasks, wanted, masters, clockMs, new byte[0], List.of(), 0, List.of());
+    }
+
+    public Orders withStamp(byte[] next) {
+      return new Orders(
+          cluster, keys, tasks, wanted, masters, clockMs, next, held, scrubRequest, probes);
+    }
+
+    public Orders withProbes(List<Probe> peers) {
+      return new Orders(
+          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, peers);
+    }
+
+    public Orders withHeld(List<DiskHold> holds) {
+      return new Orders(
+          cluster, keys, tasks, wanted, masters, clockMs, stamp, holds, scrubRequest, probes);
+    }
+
+    public Orders withScrubRequest(long request) {
+      return new Orders(
+          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, request, probes);
+    }
+  }
 
   record TokenKey(int id, byte[] secret) {}
 

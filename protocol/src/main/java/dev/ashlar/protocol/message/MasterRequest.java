@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a master is asked: by clients and by chunk servers. Queries are linearizable unless they say
@@ -186,6 +187,10 @@ public sealed interface MasterRequest extends Message {
    * @param tasks those that it was ordered and whose results the master may not have read: running,
    *     waiting, or ended
    * @param startedMs when this process started by its wall clock, ms since 1970; 0 if not told
+   * @param featureLevel highest feature level that the server supports; 0 means 1
+   * @param host the machine that it runs on, empty if not told
+   * @param blank paths that it formats unless the answer holds them back
+   * @param probed results of earlier {@link MasterReply.Orders#probes}
    */
   @Tag(150)
   record Heartbeat(
@@ -199,8 +204,49 @@ public sealed interface MasterRequest extends Message {
       int freeSlots,
       long beat,
       long[] tasks,
-      long startedMs)
-      implements MasterRequest {}
+      long startedMs,
+      int featureLevel,
+      String host,
+      List<BlankDisk> blank,
+      List<Probe.Result> probed)
+      implements MasterRequest {
+    /** As a server of feature level 1 sends it. */
+    public Heartbeat(
+        String server,
+        String address,
+        String domain,
+        long boot,
+        List<DiskReport> disks,
+        List<TaskResult> results,
+        List<BadBlock> bad,
+        int freeSlots,
+        long beat,
+        long[] tasks,
+        long startedMs) {
+      this(
+          server, address, domain, boot, disks, results, bad, freeSlots, beat, tasks, startedMs, 0,
+          "", List.of(), List.of());
+    }
+
+    public Heartbeat withDisks(List<DiskReport> reports) {
+      return new Heartbeat(
+          server,
+          address,
+          domain,
+          boot,
+          reports,
+          results,
+          bad,
+          freeSlots,
+          beat,
+          tasks,
+          startedMs,
+          featureLevel,
+          host,
+          blank,
+          probed);
+    }
+  }
 
   /** Digest of all blocks of each group on a disk. Answered by {@link MasterReply.ReportWanted}. */
   @Tag(151)
@@ -243,6 +289,10 @@ public sealed interface MasterRequest extends Message {
    *
    * @param disk id kept in the disk's own directory
    * @param path where the server has it, for people
+   * @param usedBytes Ashlar's own log and index, without other users of the file system
+   * @param history null unless the disk is open, and from servers of feature level 1
+   * @param fileSystem null if unknown
+   * @param scrub null if unknown
    */
   record DiskReport(
       long disk,
@@ -252,7 +302,32 @@ public sealed interface MasterRequest extends Message {
       long usedBytes,
       long freeBytes,
       long blocks,
-      String error) {}
+      String error,
+      @Nullable DiskHistory history,
+      @Nullable FileSystemReport fileSystem,
+      @Nullable ScrubReport scrub) {
+    /** Without the details of an open disk. */
+    public DiskReport(
+        long disk,
+        String path,
+        DiskState state,
+        long capacityBytes,
+        long usedBytes,
+        long freeBytes,
+        long blocks,
+        String error) {
+      this(disk, path, state, capacityBytes, usedBytes, freeBytes, blocks, error, null, null, null);
+    }
+  }
+
+  /**
+   * What a disk has seen of the masters, so that they can tell when their state is older.
+   *
+   * @param cluster that the disk is bound to, 0 if none
+   * @param highestChunk at least the highest chunk id on the disk, 0 if there is none
+   * @param stamp the latest {@link MasterReply.Orders#stamp}, empty if there is none
+   */
+  record DiskHistory(long cluster, long highestChunk, byte[] stamp) {}
 
   record BadBlock(BlockKey block, long disk, String reason) {}
 

@@ -1,0 +1,22 @@
+package dev.ashlar.protocol.message;
+
+/**
+ * The leader's order not to format a blank path.
+ *
+ * @param disk the disk that was known at this path
+ * @param needsOperator false if the hold ends by itself once enough other disks have reported
+ */
+public record DiskHold(
+    String server, String path, long disk, String reason, boolean needsOperator) {
+  /** Begins the error text of a disk whose path is held back. */
+  public static final String PREFIX = "held back: ";
+
+  /** What an operator can do about it. */
+  public String remedy() {
+    return "Mount the disk, or run 'ashlar disk accept "
+        + server
+        + ":"
+        + path
+        + "' to format the path as a new disk";
+  }
+}
