@@ -120,7 +120,7 @@ final class ClientConnection extends FrameReader {
 
   @Override
   public void channelActive(ChannelHandlerContext ctx) {
-    var _ = channel.writeAndFlush(Greeting.encode(ctx.alloc(), expected), channel.voidPromise());
+    var _ = channel.writeAndFlush(Greeting.offering(ctx.alloc(), expected), channel.voidPromise());
   }
 
   @Override
@@ -132,10 +132,22 @@ final class ClientConnection extends FrameReader {
 
   @Override
   void onGreeting(ChannelHandlerContext ctx, int version, int role) {
-    if (version == Frames.VERSION && Greeting.is(role, expected)) {
-      lane.onReady(this);
+    if (!Greeting.is(role, expected)) {
+      return; // a refusal follows, with the reason
     }
-    // Otherwise the other side's refusal follows, and says what is wrong in its words.
+    if (VersionRange.SUPPORTED.contains(version)) {
+      lane.onReady(this);
+    } else {
+      close(
+          new AshlarException(
+              ErrorCode.UNSUPPORTED_VERSION,
+              lane
+                  + " chose protocol version "
+                  + version
+                  + ", but this program speaks "
+                  + VersionRange.SUPPORTED
+                  + ": update the older of the two"));
+    }
   }
 
   @Override

@@ -5,7 +5,7 @@ package dev.ashlar.protocol.rpc;
  *
  * <pre>
  *  0  u32 magic "ASHL"
- *  4  u16 protocol version
+ *  4  u16 protocol versions offered, or the one chosen: see {@link VersionRange}
  *  6  u8  role: of the accepting side its own, or 255 if it refuses; of the connecting side the one it looks for
  * </pre>
  *
@@ -25,6 +25,7 @@ package dev.ashlar.protocol.rpc;
  */
 final class Frames {
   static final int MAGIC = 0x4153484C;
+  static final int OLDEST_VERSION = 1;
   static final int VERSION = 1;
   static final int GREETING_BYTES = 7;
 

@@ -17,19 +17,24 @@ final class Greeting {
   private Greeting() {}
 
   @SuppressWarnings("EnumOrdinal") // the order of the enum is the wire format
-  static ByteBuf encode(ByteBufAllocator alloc, Role role) {
-    return encode(alloc, role.ordinal());
+  static ByteBuf offering(ByteBufAllocator alloc, Role wanted) {
+    return encode(alloc, VersionRange.SUPPORTED.encode(), wanted.ordinal());
+  }
+
+  @SuppressWarnings("EnumOrdinal")
+  static ByteBuf accepting(ByteBufAllocator alloc, int version, Role own) {
+    return encode(alloc, version, own.ordinal());
   }
 
   static ByteBuf refusing(ByteBufAllocator alloc) {
-    return encode(alloc, REFUSING);
+    return encode(alloc, VersionRange.SUPPORTED.encode(), REFUSING);
   }
 
-  private static ByteBuf encode(ByteBufAllocator alloc, int role) {
+  private static ByteBuf encode(ByteBufAllocator alloc, int versions, int role) {
     return alloc
         .directBuffer(Frames.GREETING_BYTES)
         .writeInt(Frames.MAGIC)
-        .writeShort(Frames.VERSION)
+        .writeShort(versions)
         .writeByte(role);
   }
 

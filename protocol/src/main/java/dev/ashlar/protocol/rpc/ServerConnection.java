@@ -15,6 +15,7 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -85,14 +86,16 @@ final class ServerConnection extends FrameReader
   @Override
   void onGreeting(ChannelHandlerContext ctx, int version, int role) {
     endGreeting();
-    if (version != Frames.VERSION) {
+    VersionRange offered = VersionRange.decode(version);
+    OptionalInt agreed = VersionRange.SUPPORTED.negotiate(offered);
+    if (agreed.isEmpty()) {
       refuse(
           ErrorCode.UNSUPPORTED_VERSION,
           server.describe()
-              + " speaks version "
-              + Frames.VERSION
-              + " of the protocol, the other side version "
-              + version
+              + " speaks protocol "
+              + VersionRange.SUPPORTED
+              + " and the caller speaks "
+              + offered
               + ": update the older of the two");
     } else if (!Greeting.is(role, server.role())) {
       refuse(
@@ -112,7 +115,9 @@ final class ServerConnection extends FrameReader
               + " connections it takes: close some, or ask another server");
     } else {
       var _ =
-          channel.writeAndFlush(Greeting.encode(ctx.alloc(), server.role()), channel.voidPromise());
+          channel.writeAndFlush(
+              Greeting.accepting(ctx.alloc(), agreed.getAsInt(), server.role()),
+              channel.voidPromise());
     }
   }
 

@@ -396,4 +396,15 @@ class RpcServerFaultTest {
       return false;
     }
   }
+
+  @Test
+  void newerClientIsServedInTheNewestCommonVersion() throws Exception {
+    try (EchoServer server = EchoServer.start();
+        RawPeer peer = RawPeer.connect(server.port())) {
+      peer.greet(new VersionRange(Frames.VERSION, Frames.VERSION + 3).encode(), 0);
+      assertEquals(Frames.VERSION << 8, peer.greeting());
+      peer.send(Frames.REQUEST, 1, new MasterRequest.ReadLink(8), new byte[0]);
+      assertEquals(new MasterReply.Text("8"), peer.receive().message());
+    }
+  }
 }
