@@ -2,6 +2,7 @@ package dev.ashlar.master.raft;
 
 import dev.ashlar.master.raft.SnapshotFiles.Snapshot;
 import dev.ashlar.master.store.Applied;
+import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.FileTrees;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.StoreException;
@@ -157,6 +158,7 @@ final class LogStateMachine extends BaseStateMachine {
       try (LmdbStore store = openLive()) {
         return new Store(null, store.applied().index());
       } catch (StoreException e) {
+        EnvironmentFaults.rethrow(e);
         fault = String.valueOf(e.getMessage());
       }
     }

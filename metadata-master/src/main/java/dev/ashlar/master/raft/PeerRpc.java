@@ -120,7 +120,7 @@ final class PeerRpc implements RaftServerRpc {
       case PeerMessage.APPEND -> {
         AppendEntriesRequestProto append = AppendEntriesRequestProto.parseFrom(body);
         meant(append.getServerRequest());
-        yield appended(append);
+        yield self.timeouts().announce(appended(append));
       }
       case PeerMessage.SNAPSHOT -> {
         InstallSnapshotRequestProto snapshot = InstallSnapshotRequestProto.parseFrom(body);
@@ -253,12 +253,15 @@ final class PeerRpc implements RaftServerRpc {
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
       throws IOException {
-    return AppendEntriesReplyProto.parseFrom(
-        ask(
-            request.getServerRequest(),
-            PeerMessage.APPEND,
-            request,
-            request.getEntriesCount() == 0 ? BEAT_TIMEOUT : TIMEOUT));
+    AppendEntriesReplyProto reply =
+        AppendEntriesReplyProto.parseFrom(
+            ask(
+                request.getServerRequest(),
+                PeerMessage.APPEND,
+                request,
+                request.getEntriesCount() == 0 ? BEAT_TIMEOUT : TIMEOUT));
+    self.timeouts().observe(reply);
+    return reply;
   }
 
   @Override

@@ -26,7 +26,11 @@ public final class PeerRpcType implements RpcType {
    *
    * @param others see {@link RaftSetup#addresses}
    */
-  record Self(String name, InetSocketAddress address, Map<String, String> others) {}
+  record Self(
+      String name,
+      InetSocketAddress address,
+      Map<String, String> others,
+      ElectionTimeouts timeouts) {}
 
   /** What the library hands on to {@link #newFactory}. */
   static Parameters of(Self self) {

@@ -5,7 +5,7 @@ import java.time.Duration;
 /**
  * What may differ between clusters; everything else is fixed in {@link RatisProperties}.
  *
- * @param timeoutMin shortest election timeout; the read lease is 70 % of it
+ * @param timeoutMin shortest election timeout; see {@link ElectionTimeouts} for the read lease
  * @param timeoutMax longest election timeout
  * @param snapshotThreshold log entries between automatic snapshots: bounds replay and disk
  * @param logPreserved entries kept before a snapshot, so that short outages catch up by log
@@ -27,6 +27,9 @@ public record RaftSettings(
     boolean acceptTornEnd) {
   /** How often a leader proposes a tick to keep the read lease. */
   static final Duration TICK = Duration.ofMillis(200);
+
+  /** The lowest election timeout that any release accepts. */
+  static final Duration LOWEST_TIMEOUT = Duration.ofMillis(400);
 
   /** For how long after the last read the lease is kept. */
   static final Duration READING = Duration.ofSeconds(1);
@@ -50,10 +53,8 @@ public record RaftSettings(
           1L << 40,
           false);
 
-  private static final int LEASE_PERCENT = 70;
-
   public RaftSettings {
-    if (timeoutMin.compareTo(TICK.multipliedBy(2)) < 0 || timeoutMax.compareTo(timeoutMin) <= 0) {
+    if (timeoutMin.compareTo(LOWEST_TIMEOUT) < 0 || timeoutMax.compareTo(timeoutMin) <= 0) {
       throw new IllegalArgumentException(
           "Election timeouts must be at least 400 ms and the longest above the shortest, but are "
               + timeoutMin
@@ -68,10 +69,5 @@ public record RaftSettings(
    */
   Duration diskLimit() {
     return timeoutMax.multipliedBy(10);
-  }
-
-  /** How long after its submission an entry proves that no other master leads. */
-  Duration lease() {
-    return timeoutMin.multipliedBy(LEASE_PERCENT).dividedBy(100);
   }
 }

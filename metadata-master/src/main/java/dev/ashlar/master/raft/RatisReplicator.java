@@ -1,6 +1,7 @@
 package dev.ashlar.master.raft;
 
 import dev.ashlar.master.raft.ReplicationException.Kind;
+import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -11,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -101,8 +103,11 @@ public final class RatisReplicator implements Replicator {
       throws AshlarException {
     InetSocketAddress address = address(setup.raftAddress());
     StartFailure.checkPort(setup.name(), address);
-    DurableNames.require();
-    outlastLease(setup.settings().timeoutMin());
+    RatisCompatibility.require();
+    StartFailure.checkEnvironment(setup);
+    outlastLease(
+        Collections.max(List.of(setup.settings().timeoutMin(), ElectionTimeouts.MAX_TRUSTED)));
+    ElectionTimeouts timeouts = new ElectionTimeouts(setup.settings().timeoutMin());
     Promises promises;
     try {
       promises = Promises.open(setup.dir());
@@ -113,9 +118,9 @@ public final class RatisReplicator implements Replicator {
     RaftServer server = null;
     try {
       machine.check();
-      server = build(setup, machine, address);
+      server = build(setup, machine, address, timeouts);
       server.start();
-      RatisReplicator started = new RatisReplicator(setup, machine, server, tick, fatal);
+      RatisReplicator started = new RatisReplicator(setup, machine, server, timeouts, tick, fatal);
       server = null;
       return started;
     } catch (IOException | RuntimeException e) {
@@ -127,7 +132,7 @@ public final class RatisReplicator implements Replicator {
   }
 
   static AshlarException unopened(RaftSetup setup, Exception e) {
-    return e instanceof IOException
+    return e instanceof IOException && !EnvironmentFaults.caused(e)
         ? StartFailure.damaged(setup, "what it promised is unknown: " + e.getMessage())
         : StartFailure.explain(setup, e);
   }
@@ -167,7 +172,11 @@ public final class RatisReplicator implements Replicator {
   }
 
   private static RaftServer build(
-      RaftSetup setup, LogStateMachine machine, InetSocketAddress address) throws IOException {
+      RaftSetup setup,
+      LogStateMachine machine,
+      InetSocketAddress address,
+      ElectionTimeouts timeouts)
+      throws IOException {
     RaftGroupId id = RaftGroupId.valueOf(setup.group());
     List<RaftPeer> peers = setup.members().stream().map(RatisAdmin::peer).toList();
     return RaftServer.newBuilder()
@@ -176,7 +185,8 @@ public final class RatisReplicator implements Replicator {
         .setProperties(
             RatisProperties.of(setup.dir().resolve("raft"), setup.settings(), rank(setup)))
         .setParameters(
-            PeerRpcType.of(new PeerRpcType.Self(setup.name(), address, setup.addresses())))
+            PeerRpcType.of(
+                new PeerRpcType.Self(setup.name(), address, setup.addresses(), timeouts)))
         .setStateMachine(machine)
         .setOption(RaftStorage.StartupOption.RECOVER)
         .build();
@@ -190,6 +200,7 @@ public final class RatisReplicator implements Replicator {
       RaftSetup setup,
       LogStateMachine machine,
       RaftServer server,
+      ElectionTimeouts timeouts,
       Supplier<byte[]> tick,
       FatalHandler fatal)
       throws IOException {
@@ -200,7 +211,7 @@ public final class RatisReplicator implements Replicator {
     group = RaftGroupId.valueOf(setup.group());
     division = server.getDivision(group);
     submitter = (RaftClientAsynchronousProtocol) division;
-    lease = new ReadLease(setup.settings().lease().toNanos(), setup.settings().readLease());
+    lease = new ReadLease(timeouts::leaseNs, setup.settings().readLease());
     replies =
         Executors.newFixedThreadPool(
             REPLY_THREADS,

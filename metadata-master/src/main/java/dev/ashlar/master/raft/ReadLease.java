@@ -1,12 +1,14 @@
 package dev.ashlar.master.raft;
 
+import java.util.function.LongSupplier;
+
 /**
  * Until when this master knows that no other one leads: a majority that took an entry at some time
  * votes for nobody for an election timeout after that. So the lease runs from the moment an entry
  * that succeeded was <em>submitted</em>, and holds for that term only. Thread-safe.
  */
 public final class ReadLease {
-  private final long lengthNs;
+  private final LongSupplier lengthNs;
   private final boolean enabled;
   private State state = new State(-1, 0);
   private boolean suspended;
@@ -16,6 +18,10 @@ public final class ReadLease {
   private record State(long term, long fromNs) {}
 
   public ReadLease(long lengthNs, boolean enabled) {
+    this(() -> lengthNs, enabled);
+  }
+
+  ReadLease(LongSupplier lengthNs, boolean enabled) {
     this.lengthNs = lengthNs;
     this.enabled = enabled;
   }
@@ -31,7 +37,10 @@ public final class ReadLease {
   }
 
   public synchronized boolean valid(long term, long nowNs) {
-    return enabled && !suspended && term == state.term && nowNs - state.fromNs < lengthNs;
+    return enabled
+        && !suspended
+        && term == state.term
+        && nowNs - state.fromNs < lengthNs.getAsLong();
   }
 
   /** No lease from now on: leadership is being given away. */

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.FileTrees;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -92,7 +93,7 @@ final class SnapshotFiles {
   }
 
   /** What is wrong with a snapshot, null if it is as it was written. */
-  static @Nullable String fault(Path file) {
+  static @Nullable String fault(Path file) throws IOException {
     try {
       MD5Hash stored = MD5FileUtil.readStoredMd5ForFile(file.toFile());
       if (stored == null) {
@@ -103,6 +104,9 @@ final class SnapshotFiles {
       }
       return stored.equals(md5(file)) ? null : "does not match the checksum beside it";
     } catch (IOException | RuntimeException e) {
+      if (EnvironmentFaults.caused(e)) {
+        throw e;
+      }
       return "cannot be read (" + e.getMessage() + ")";
     }
   }

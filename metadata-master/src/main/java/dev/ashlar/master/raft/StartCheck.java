@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -90,6 +91,7 @@ final class StartCheck {
     } catch (LogAudit.Damaged e) {
       throw refused(String.valueOf(e.getMessage()));
     } catch (IOException e) {
+      EnvironmentFaults.rethrow(e);
       throw refused(current + " cannot be read (" + e + ")");
     }
     noFolders();

@@ -1,11 +1,16 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.LmdbLibrary;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.apache.ratis.protocol.exceptions.ChecksumException;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +60,52 @@ final class StartFailure {
         + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join";
   }
 
+  private static AshlarException environment(RaftSetup setup, Throwable failure) {
+    String reason =
+        failure instanceof AccessDeniedException denied
+            ? "no read and write access to " + denied.getFile()
+            : String.valueOf(failure.getMessage());
+    return new AshlarException(
+        ErrorCode.UNAVAILABLE,
+        "Master "
+            + setup.name()
+            + " cannot start: "
+            + reason
+            + ". This is a problem of the host, not of the data: keep "
+            + setup.dir()
+            + ", correct the cause and start the master again",
+        failure);
+  }
+
+  /** Runs before any file is judged: a file that cannot be accessed would look missing. */
+  static void checkEnvironment(RaftSetup setup) throws AshlarException {
+    try {
+      LmdbLibrary.load();
+      requireAccess(setup.dir().resolve("raft"));
+      requireAccess(setup.dir().resolve("live"));
+    } catch (IOException | LinkageError e) {
+      throw environment(setup, e);
+    }
+  }
+
+  private static void requireAccess(Path path) throws IOException {
+    if (!Files.exists(path)) {
+      return;
+    }
+    boolean directory = Files.isDirectory(path);
+    if (!Files.isReadable(path)
+        || directory && !(Files.isWritable(path) && Files.isExecutable(path))) {
+      throw new AccessDeniedException(path.toString());
+    }
+    if (directory) {
+      try (DirectoryStream<Path> children = Files.newDirectoryStream(path)) {
+        for (Path child : children) {
+          requireAccess(child);
+        }
+      }
+    }
+  }
+
   static AshlarException explain(RaftSetup setup, Throwable failure) {
     Path dir = setup.dir().resolve("raft");
     for (Throwable t = failure; t != null; t = t.getCause()) {
@@ -64,8 +115,7 @@ final class StartFailure {
       if (t instanceof ChecksumException) {
         return damaged(setup, dir + " does not match its checksums (" + t.getMessage() + ")");
       }
-      if (t instanceof OverlappingFileLockException
-          || String.valueOf(t.getMessage()).contains("lock")) {
+      if (t instanceof OverlappingFileLockException) {
         return new AshlarException(
             ErrorCode.UNAVAILABLE,
             "The directory "
@@ -73,6 +123,9 @@ final class StartFailure {
                 + " is in use by another master process; stop that one first",
             failure);
       }
+    }
+    if (EnvironmentFaults.caused(failure)) {
+      return environment(setup, failure);
     }
     return new AshlarException(
         ErrorCode.UNAVAILABLE,

@@ -116,7 +116,7 @@ record Node(
     Path log = config.dir().resolve("raft").resolve("log").resolve(identity.group());
     Path promises = RatisReplicator.promises(config.dir());
     boolean kept = !identity.promises() || Files.isRegularFile(promises) && size(promises) > 0;
-    if (identity.started() && (!kept || !Files.isDirectory(log))) {
+    if (identity.started() && (!kept || Files.notExists(log) || Files.isRegularFile(log))) {
       throw new AshlarException(
           ErrorCode.CORRUPT,
           (kept ? "The Raft log" : "The list of promises")

@@ -98,6 +98,9 @@ public final class LmdbStore implements KeyValueStore {
           && Files.exists(boot)
           && Files.readString(boot).equals(bootId());
     } catch (IOException e) {
+      if (EnvironmentFaults.caused(e)) {
+        throw new StoreException("Cannot read the store " + dir + ": " + e, e);
+      }
       return false;
     }
   }
@@ -115,6 +118,7 @@ public final class LmdbStore implements KeyValueStore {
     } catch (LmdbFile.Damaged | StoreException e) {
       return String.valueOf(e.getMessage());
     } catch (IOException e) {
+      EnvironmentFaults.rethrow(e);
       return file + " cannot be read (" + e + ")";
     }
   }
@@ -374,9 +378,9 @@ public final class LmdbStore implements KeyValueStore {
     } catch (LmdbNativeException e) {
       if (e.getResultCode() == ENOMEM) {
         throw new IOException(
-            "a process cannot have addresses for "
+            "the process cannot reserve "
                 + (mapSize >> 30)
-                + " GiB here; give the master a smaller --map-size",
+                + " GiB of address space; raise its limit (ulimit -v, LimitAS) or give all masters a smaller --map-size",
             e);
       }
       throw e;

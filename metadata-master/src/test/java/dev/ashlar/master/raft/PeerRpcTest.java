@@ -526,7 +526,11 @@ final class PeerRpcTest {
     return new PeerRpc(
         fake(RaftServer.class, library),
         new PeerRpcType(),
-        new PeerRpcType.Self("n1", address(address), Map.of()));
+        new PeerRpcType.Self(
+            "n1",
+            address(address),
+            Map.of(),
+            new ElectionTimeouts(RaftSettings.DEFAULT.timeoutMin())));
   }
 
   /** Each method returns what stands under its name, or fails. */

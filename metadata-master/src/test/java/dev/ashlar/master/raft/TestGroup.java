@@ -70,9 +70,13 @@ final class TestGroup implements AutoCloseable {
   }
 
   RatisReplicator start(String name) throws AshlarException {
+    return start(name, settings);
+  }
+
+  RatisReplicator start(String name, RaftSettings own) throws AshlarException {
     RatisReplicator r =
         RatisReplicator.start(
-            setup(name),
+            new RaftSetup(name, ID, dir(name), setup(name).raftAddress(), members, Map.of(), own),
             TestGroup::apply,
             () -> "tick".getBytes(UTF_8),
             (why, cause) -> fatal.add(name + ": " + why));
