@@ -15,11 +15,12 @@
     <module>metadata-master</module>
     <module>chunk-server</module>
     <module>client</module>
+    <module>launcher</module>
     <module>simulation</module>
     <module>torture</module>
-    <module>launcher</module>
     <module>bench</module>
     <module>cluster-tests</module>
+    <module>dist</module>
   </modules>
 
   <properties>
@@ -29,13 +30,13 @@
     <argLine/> <!-- must exist: surefire reads it late, JaCoCo may set it -->
     <!-- Vector API; foreign functions (Netty's cleaners, LMDB); lmdbjava reaches into java.nio buffers. bin/ashlar passes the same. -->
     <jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.flags>
-    <excluded.groups>slow</excluded.groups>
+    <excluded.groups>slow,extended</excluded.groups>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <jmh.version>1.37</jmh.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.21.Final</netty.version>
     <ratis.version>3.3.0</ratis.version>
-    <slf4j.version>2.0.17</slf4j.version>
+    <slf4j.version>2.0.20</slf4j.version>
   </properties>
 
   <dependencyManagement><dependencies>
@@ -71,19 +72,61 @@
       <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
       <plugin><artifactId>maven-shade-plugin</artifactId><version>3.6.2</version></plugin>
-      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.9.0</version></plugin>
+      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.9.0</version><executions>
+        <!-- For modules that bin/ashlar starts: target/app/lib holds MODULE.jar and the jars that its manifest names. -->
+        <execution><id>app-libraries</id><phase>package</phase><goals><goal>copy-dependencies</goal></goals><configuration>
+          <includeScope>runtime</includeScope><outputDirectory>${project.build.directory}/app/lib</outputDirectory>
+          <overWriteReleases>true</overWriteReleases><overWriteSnapshots>true</overWriteSnapshots>
+        </configuration></execution>
+        <execution><id>app-program</id><phase>package</phase><goals><goal>copy</goal></goals><configuration>
+          <artifactItems><artifactItem>
+            <groupId>${project.groupId}</groupId><artifactId>${project.artifactId}</artifactId><version>${project.version}</version>
+            <outputDirectory>${project.build.directory}/app/lib</outputDirectory><destFileName>${project.artifactId}.jar</destFileName><overWrite>true</overWrite>
+          </artifactItem></artifactItems>
+        </configuration></execution>
+      </executions></plugin>
+      <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
+      <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
       <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version><configuration>
         <argLine>@{argLine} ${jvm.flags} -Dio.netty.leakDetection.level=paranoid</argLine>
         <excludedGroups>${excluded.groups}</excludedGroups><trimStackTrace>false</trimStackTrace>
       </configuration></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version><configuration>
-        <fork>true</fork><showWarnings>true</showWarnings>
         <compilerArgs>
           <arg>--add-modules=jdk.incubator.vector</arg>
-          <arg>-Xlint:all,-incubating,-processing,-classfile,-path</arg><arg>-Werror</arg><arg>-parameters</arg>
+          <arg>-parameters</arg>
+        </compilerArgs>
+      </configuration></plugin>
+    </plugins></pluginManagement>
+    <plugins>
+      <plugin><artifactId>maven-toolchains-plugin</artifactId><version>3.3.0</version><executions><execution>
+        <goals><goal>select-jdk-toolchain</goal></goals><configuration><version>[25,)</version></configuration>
+      </execution></executions></plugin>
+    </plugins>
+  </build>
+
+  <profiles><profile>
+    <!-- The formatter runs in Maven's own JVM and reads Java 25 only on 25: JAVA_HOME=<jdk 25> mvn verify checks, mvn spotless:apply rewrites. -->
+    <id>format</id><activation><jdk>[25,26)</jdk></activation>
+    <build><plugins><plugin>
+      <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
+      <configuration><java><googleJavaFormat><version>2.0.0</version></googleJavaFormat></java></configuration>
+      <executions><execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution></executions>
+    </plugin></plugins></build>
+  </profile><profile>
+    <!-- Static analysis, on in CI: Error Prone for all code, NullAway for main code. Warnings are errors. -->
+    <id>lint</id><activation><property><name>env.CI</name></property></activation>
+    <properties>
+      <errorprone.flags>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:OperatorPrecedence:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:ReferenceEquality:OFF -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.flags>
+    </properties>
+    <build><pluginManagement><plugins>
+      <plugin><artifactId>maven-compiler-plugin</artifactId><configuration>
+        <fork>true</fork>
+        <compilerArgs combine.children="append">
+          <arg>-Xlint:all,-incubating,-processing,-classfile,-path</arg><arg>-Werror</arg>
           <arg>-Xdoclint:all,-missing</arg>
           <arg>-XDcompilePolicy=simple</arg><arg>--should-stop=ifError=FLOW</arg><arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-          <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.* -Xep:NullAway:ERROR -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:OperatorPrecedence:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:ReferenceEquality:OFF -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
+          <arg>-J-XX:TieredStopAtLevel=1</arg><arg>-J-XX:+UseSerialGC</arg>
           <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
           <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
           <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
@@ -95,26 +138,44 @@
           <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
           <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
         </compilerArgs>
-        <annotationProcessorPaths>
+        <annotationProcessorPaths combine.children="append">
           <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
           <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
         </annotationProcessorPaths>
-      </configuration></plugin>
-    </plugins></pluginManagement>
-    <plugins>
-      <plugin><artifactId>maven-toolchains-plugin</artifactId><version>3.3.0</version><executions><execution>
-        <goals><goal>select-jdk-toolchain</goal></goals><configuration><version>[25,26)</version></configuration>
-      </execution></executions></plugin>
-    </plugins>
-  </build>
-
-  <profiles><profile>
-    <!-- The formatter runs in Maven's own JVM and reads Java 25 only on 25: JAVA_HOME=<jdk 25> mvn verify checks, mvn spotless:apply rewrites. -->
-    <id>format</id><activation><jdk>[25,)</jdk></activation>
+      </configuration><executions>
+        <execution><id>default-compile</id><configuration><compilerArgs combine.children="append">
+          <arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:ERROR</arg>
+        </compilerArgs></configuration></execution>
+        <execution><id>default-testCompile</id><configuration><compilerArgs combine.children="append">
+          <arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:OFF</arg>
+        </compilerArgs></configuration></execution>
+      </executions></plugin>
+    </plugins></pluginManagement></build>
+  </profile><profile>
+    <!-- Only the tests that the default build leaves out for their run time. CI runs both. -->
+    <id>extended</id>
+    <properties>
+      <groups>extended</groups><excluded.groups>slow</excluded.groups>
+      <surefire.reportNameSuffix>extended</surefire.reportNameSuffix>
+    </properties>
+  </profile><profile>
+    <!-- Compares the library's API with the jars of release 0.1.0, which .ci/build-release makes. -->
+    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASED_LIB</name></property></activation>
     <build><plugins><plugin>
-      <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
-      <configuration><java><googleJavaFormat><version>2.0.0</version></googleJavaFormat></java></configuration>
-      <executions><execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution></executions>
+      <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId><version>0.27.0</version>
+      <configuration>
+        <oldVersion><file><path>${env.ASHLAR_RELEASED_LIB}/${project.artifactId}-0.1.0.jar</path></file></oldVersion>
+        <newVersion><file><path>${project.build.directory}/${project.build.finalName}.jar</path></file></newVersion>
+        <parameter>
+          <includeModules><includeModule>client|erasure|protocol</includeModule></includeModules>
+          <!-- Storage helpers of the servers, which the library never exposed. -->
+          <excludes><exclude>dev.ashlar.protocol.Lmdb*</exclude></excludes>
+          <onlyModified>true</onlyModified>
+          <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
+          <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
+        </parameter>
+      </configuration>
+      <executions><execution><phase>verify</phase><goals><goal>cmp</goal></goals></execution></executions>
     </plugin></plugins></build>
   </profile></profiles>
 </project>

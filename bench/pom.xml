@@ -19,18 +19,6 @@
     <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>
       <mainClass>dev.ashlar.bench.Main</mainClass><addClasspath>true</addClasspath>
     </manifest></archive></configuration></plugin>
-    <plugin><artifactId>maven-dependency-plugin</artifactId><executions>
-      <!-- target/app/lib, as in launcher/: bin/ashlar bench runs a copy of it -->
-      <execution><id>app-libraries</id><phase>package</phase><goals><goal>copy-dependencies</goal></goals><configuration>
-        <includeScope>runtime</includeScope><outputDirectory>${project.build.directory}/app/lib</outputDirectory>
-        <overWriteReleases>true</overWriteReleases><overWriteSnapshots>true</overWriteSnapshots>
-      </configuration></execution>
-      <execution><id>app-program</id><phase>package</phase><goals><goal>copy</goal></goals><configuration>
-        <artifactItems><artifactItem>
-          <groupId>${project.groupId}</groupId><artifactId>${project.artifactId}</artifactId><version>${project.version}</version>
-          <outputDirectory>${project.build.directory}/app/lib</outputDirectory><destFileName>bench.jar</destFileName><overWrite>true</overWrite>
-        </artifactItem></artifactItems>
-      </configuration></execution>
-    </executions></plugin>
+    <plugin><artifactId>maven-dependency-plugin</artifactId></plugin>
   </plugins></build>
 </project>

@@ -6,8 +6,6 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
-    <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId></dependency>
-    <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
@@ -16,18 +14,6 @@
     <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>
       <mainClass>dev.ashlar.launcher.Main</mainClass><addClasspath>true</addClasspath>
     </manifest></archive></configuration></plugin>
-    <plugin><artifactId>maven-dependency-plugin</artifactId><executions>
-      <!-- target/app/lib: the whole program, started by its launcher.jar whose manifest names the others. bin/ashlar runs a copy of it. -->
-      <execution><id>app-libraries</id><phase>package</phase><goals><goal>copy-dependencies</goal></goals><configuration>
-        <includeScope>runtime</includeScope><outputDirectory>${project.build.directory}/app/lib</outputDirectory>
-        <overWriteReleases>true</overWriteReleases><overWriteSnapshots>true</overWriteSnapshots>
-      </configuration></execution>
-      <execution><id>app-program</id><phase>package</phase><goals><goal>copy</goal></goals><configuration>
-        <artifactItems><artifactItem>
-          <groupId>${project.groupId}</groupId><artifactId>${project.artifactId}</artifactId><version>${project.version}</version>
-          <outputDirectory>${project.build.directory}/app/lib</outputDirectory><destFileName>launcher.jar</destFileName><overWrite>true</overWrite>
-        </artifactItem></artifactItems>
-      </configuration></execution>
-    </executions></plugin>
+    <plugin><artifactId>maven-dependency-plugin</artifactId></plugin>
   </plugins></build>
 </project>

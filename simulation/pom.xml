@@ -6,6 +6,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
   </dependencies>
   <build><plugins>
@@ -13,5 +14,9 @@
     <plugin><artifactId>maven-surefire-plugin</artifactId><configuration>
       <argLine>@{argLine} ${jvm.flags} -Dio.netty.leakDetection.level=disabled</argLine>
     </configuration></plugin>
+    <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>
+      <mainClass>dev.ashlar.simulation.Main</mainClass><addClasspath>true</addClasspath>
+    </manifest></archive></configuration></plugin>
+    <plugin><artifactId>maven-dependency-plugin</artifactId></plugin>
   </plugins></build>
 </project>

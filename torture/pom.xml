@@ -4,6 +4,13 @@
   <artifactId>torture</artifactId>
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
   </dependencies>
+  <build><plugins>
+    <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>
+      <mainClass>dev.ashlar.torture.Main</mainClass><addClasspath>true</addClasspath>
+    </manifest></archive></configuration></plugin>
+    <plugin><artifactId>maven-dependency-plugin</artifactId></plugin>
+  </plugins></build>
 </project>

@@ -17,6 +17,7 @@ class LayeringTest {
   private static final String ERASURE = "dev.ashlar.erasure..";
   private static final String PROTOCOL = "dev.ashlar.protocol..";
   private static final String MASTER = "dev.ashlar.master..";
+  private static final String MASTER_CORE = "dev.ashlar.master.[state|placement|healing]..";
   private static final String CHUNK_SERVER = "dev.ashlar.chunkserver..";
   private static final String CLIENT = "dev.ashlar.client..";
   private static final String CLI = "dev.ashlar.cli..";
@@ -58,14 +59,15 @@ class LayeringTest {
   static final ArchRule COMMAND_LINE_IS_A_DOOR =
       never(CLI, MASTER, CHUNK_SERVER, LAUNCHER, SIMULATION, TORTURE);
 
-  /** It sees every room but the program, which alone sees it. */
   @ArchTest
-  static final ArchRule SIMULATION_IS_NO_PART_OF_THE_PROGRAM = never(SIMULATION, LAUNCHER, TORTURE);
+  static final ArchRule TEST_TOOLS_ARE_NO_PART_OF_THE_PROGRAM =
+      never(LAUNCHER, SIMULATION, TORTURE);
+
+  @ArchTest static final ArchRule SIMULATION_DOES_NOT_USE_TORTURE = never(SIMULATION, TORTURE);
 
   /** It sees servers from outside only: as processes. */
   @ArchTest
-  static final ArchRule TORTURE_IS_A_CLIENT =
-      never(TORTURE, MASTER, CHUNK_SERVER, LAUNCHER, SIMULATION);
+  static final ArchRule TORTURE_IS_A_CLIENT = never(TORTURE, MASTER, CHUNK_SERVER, SIMULATION);
 
   /**
    * The state machine and the planners are deterministic: time, chance, threads and files come from
@@ -74,7 +76,8 @@ class LayeringTest {
   @ArchTest
   static final ArchRule MASTER_CORE_IS_PURE =
       never(
-          "dev.ashlar.master.state..",
+          MASTER_CORE,
+          "dev.ashlar.master.leader..",
           "dev.ashlar.master.raft..",
           "dev.ashlar.master.server..",
           "org.apache.ratis..",
@@ -88,7 +91,7 @@ class LayeringTest {
   static final ArchRule MASTER_CORE_HAS_NO_CLOCK =
       ArchRuleDefinition.noClasses()
           .that()
-          .resideInAPackage("dev.ashlar.master.state..")
+          .resideInAPackage(MASTER_CORE)
           .should()
           .callMethod(System.class, "currentTimeMillis")
           .orShould()

@@ -33,7 +33,7 @@ final class Shell {
   static List<String> command(String... arguments) {
     List<String> command =
         JavaProcess.command(
-            "dev.ashlar.launcher.Main",
+            arguments[0].equals("torture") ? "dev.ashlar.torture.Main" : "dev.ashlar.launcher.Main",
             "-XX:TieredStopAtLevel=1",
             "-Dashlar.erasure.kernel=scalar");
     command.addAll(List.of(arguments));

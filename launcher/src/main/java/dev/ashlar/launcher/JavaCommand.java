@@ -26,6 +26,7 @@ final class JavaCommand {
           "-Xlog:cds*=off",
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0", // the cache's pages stay shared between processes
+          "-XX:-AOTAdapterCaching", // cached machine code may need instructions this CPU lacks
           "-XX:TrimNativeHeapInterval=10000", // else what a compiler took once is kept for good
           "-XX:-AOTReplayTraining", // compiling what another run found hot delays a start
           "-XX:+UseTransparentHugePages", // for heap and code: a tenth less CPU for small requests
@@ -33,6 +34,9 @@ final class JavaCommand {
 
   /** Where the start script keeps the caches of classes. */
   private static final String CACHES = "ashlar.caches";
+
+  /** Set for test tools, whose own classes stay off the class path of the servers they start. */
+  private static final String LAUNCHER_JAR = "ashlar.launcher";
 
   private static final String SCALAR = "-Dashlar.erasure.kernel=scalar";
 
@@ -152,7 +156,8 @@ final class JavaCommand {
   }
 
   private static List<String> withProgram(List<String> command, List<String> arguments) {
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+    String classPath = System.getProperty(LAUNCHER_JAR, System.getProperty("java.class.path"));
+    command.addAll(List.of("-cp", classPath, Main.class.getName()));
     command.addAll(arguments);
     return command;
   }

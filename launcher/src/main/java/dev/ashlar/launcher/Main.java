@@ -3,8 +3,6 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.ClientCommands;
-import dev.ashlar.simulation.SimulateCommand;
-import dev.ashlar.torture.TortureCommand;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
@@ -24,17 +22,21 @@ public final class Main {
 
   /** Runs the command that the arguments name. */
   public static void main(String[] arguments) {
-    NettyDefaults.apply();
     System.exit(run(arguments));
   }
 
-  private static int run(String[] arguments) {
+  /** Sets up Netty, logging and the standard streams of this process. */
+  static Terminal initializeProcess() {
+    NettyDefaults.apply();
     PrintStream err = standardError();
     System.setErr(err);
     Logs.ofCommand("1".equals(System.getenv("ASHLAR_DEBUG")));
-    Terminal terminal =
-        Terminal.ofProcess(
-            err, Boolean.getBoolean("ashlar.tty.out"), Boolean.getBoolean("ashlar.tty.err"));
+    return Terminal.ofProcess(
+        err, Boolean.getBoolean("ashlar.tty.out"), Boolean.getBoolean("ashlar.tty.err"));
+  }
+
+  private static int run(String[] arguments) {
+    Terminal terminal = initializeProcess();
     if (arguments.length > 0 && arguments[0].equals(Rehearsal.COMMAND)) {
       return Rehearsal.run(List.of(arguments).subList(1, arguments.length), terminal);
     }
@@ -51,10 +53,7 @@ public final class Main {
     sections.add(
         new Program.Section(
             "Servers of a real cluster", List.of(new MasterCommand(), new ChunkServerCommand())));
-    sections.add(
-        new Program.Section(
-            "Test Ashlar itself",
-            List.of(new SimulateCommand(), new TortureCommand(Members::process))));
+    sections.add(new Program.Section("Test Ashlar itself", ToolCommand.ALL));
     return new Program(sections, terminal, VERSION);
   }
 
