@@ -1,0 +1,13 @@
+# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.2.0 .
+FROM eclipse-temurin:25-jre
+RUN groupadd --gid 7420 ashlar \
+ && useradd --uid 7420 --gid 7420 --home-dir /data ashlar \
+ && install -d -o ashlar -g ashlar /data
+COPY bin /opt/ashlar/bin
+COPY lib /opt/ashlar/lib
+ENV PATH=/opt/ashlar/bin:$PATH
+USER 7420:7420
+WORKDIR /data
+EXPOSE 7420 7425 7430 10809
+ENTRYPOINT ["ashlar"]
+CMD ["help"]

@@ -1,0 +1,75 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: chunk-server
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true  # a server resolves its own name before it listens
+  selector: {app: ashlar, role: chunk-server}
+  ports:
+    - {name: data, port: 7430}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: chunk-server
+spec:
+  serviceName: chunk-server
+  replicas: 3
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy' in between
+  selector:
+    matchLabels: {app: ashlar, role: chunk-server}
+  template:
+    metadata:
+      labels: {app: ashlar, role: chunk-server}
+    spec:
+      terminationGracePeriodSeconds: 120
+      securityContext: {runAsNonRoot: true, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: ashlar, role: chunk-server}
+      containers:
+        - name: chunk-server
+          image: ashlar:0.2.0
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: ASHLAR_CLUSTER
+              value: master-0.master:7420,master-1.master:7420,master-2.master:7420
+          args:
+            - chunk-server
+            - --name=$(POD)
+            - --listen=$(POD).chunk-server:7430
+            - --masters=$(ASHLAR_CLUSTER)
+            - --disk=/data/disk1
+            - --disk=/data/disk2
+          readinessProbe:
+            tcpSocket: {port: 7430}
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+          volumeMounts:
+            - {name: disk1, mountPath: /data/disk1}
+            - {name: disk2, mountPath: /data/disk2}
+  volumeClaimTemplates:
+    - metadata: {name: disk1}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 100Gi}}
+    - metadata: {name: disk2}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 100Gi}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: chunk-server
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: ashlar, role: chunk-server}

@@ -1,0 +1,72 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: master
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true  # a server resolves its own name before it listens
+  selector: {app: ashlar, role: master}
+  ports:
+    - {name: client, port: 7420}
+    - {name: raft, port: 7425}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: master
+spec:
+  serviceName: master
+  replicas: 3
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy' in between
+  selector:
+    matchLabels: {app: ashlar, role: master}
+  template:
+    metadata:
+      labels: {app: ashlar, role: master}
+    spec:
+      terminationGracePeriodSeconds: 120
+      securityContext: {runAsNonRoot: true, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: ashlar, role: master}
+      containers:
+        - name: master
+          image: ashlar:0.2.0
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: ASHLAR_CLUSTER
+              value: master-0.master:7420,master-1.master:7420,master-2.master:7420
+          args:
+            - master
+            - --name=$(POD)
+            - --dir=/data/metadata/master
+            - --policy=rs-4-2
+            - --client=$(POD).master:7420
+            - --raft=$(POD).master:7425
+            - --peers=master-0=master-0.master:7425/master-0.master:7420,master-1=master-1.master:7425/master-1.master:7420,master-2=master-2.master:7425/master-2.master:7420
+          readinessProbe:
+            tcpSocket: {port: 7420}
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+          volumeMounts:
+            - {name: metadata, mountPath: /data/metadata}
+  volumeClaimTemplates:
+    - metadata: {name: metadata}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 20Gi}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: master
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: ashlar, role: master}
