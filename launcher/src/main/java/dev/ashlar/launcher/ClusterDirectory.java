@@ -54,7 +54,7 @@ record ClusterDirectory(Path root) {
 
   void make() throws IOException {
     if (Files.exists(root) && !Files.isDirectory(root)) {
-      throw new FailedException(root + " is not a directory: name another with --dir");
+      throw new FailedException(root + " is not a directory: choose another with --dir");
     }
     for (String part : new String[] {"pids", "logs", "masters", "servers"}) {
       Files.createDirectories(root.resolve(part));
@@ -71,7 +71,7 @@ record ClusterDirectory(Path root) {
       lock = channel.tryLock();
     } catch (OverlappingFileLockException e) {
       throw new FailedException(
-          "This process starts or stops the cluster in " + root + " already", e);
+          "This process is already starting or stopping the cluster in " + root, e);
     } finally {
       if (lock == null) {
         channel.close();
@@ -79,7 +79,7 @@ record ClusterDirectory(Path root) {
     }
     if (lock == null) {
       throw new FailedException(
-          "Another 'up' or 'down' is at work on " + root + ": wait for it to end");
+          "Another 'up' or 'down' is running for " + root + ": wait for it to finish");
     }
     return new Lock(channel);
   }

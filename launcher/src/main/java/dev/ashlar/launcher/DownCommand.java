@@ -21,7 +21,7 @@ final class DownCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "stop the local cluster; its data stays";
+    return "stop the local cluster and keep its data";
   }
 
   @Override
@@ -46,11 +46,11 @@ final class DownCommand implements CliCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    in.operands(0, 0, "no operand");
+    in.operands(0, 0, "no operands");
     ClusterDirectory directory = ClusterDirectory.of(in.text("dir", ClusterDirectory.DEFAULT));
     if (!Files.exists(directory.settings())) {
       throw new FailedException(
-          "There is no cluster in " + directory.root() + ": name its directory with --dir");
+          "There is no cluster in " + directory.root() + ": specify its directory with --dir");
     }
     Map<String, ProcessHandle> running;
     try (ClusterDirectory.Lock _ = directory.lock()) {
@@ -72,7 +72,7 @@ final class DownCommand implements CliCommand {
         .out()
         .println(
             running.isEmpty()
-                ? "Nothing runs in " + directory.root() + "."
+                ? "Nothing is running in " + directory.root() + "."
                 : "Stopped "
                     + running.size()
                     + (running.size() == 1 ? " process." : " processes."));

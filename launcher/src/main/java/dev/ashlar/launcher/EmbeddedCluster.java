@@ -107,7 +107,7 @@ final class EmbeddedCluster implements AutoCloseable {
       ChunkServerCommand command = new ChunkServerCommand();
       return ChunkServer.start(ChunkServerCommand.config(arguments(command, arguments, terminal)));
     } catch (UsageException e) {
-      throw new IllegalStateException("The arguments made for " + m.name() + " are right", e);
+      throw new IllegalStateException("Generated invalid arguments for " + m.name(), e);
     }
   }
 
@@ -129,7 +129,7 @@ final class EmbeddedCluster implements AutoCloseable {
       if (!formed || e.code() != ErrorCode.TIMEOUT) {
         throw e;
       }
-      LOG.warn("{}; it goes on", e.getMessage());
+      LOG.warn("{}; start-up continues in the background", e.getMessage());
       var _ =
           master
               .server()

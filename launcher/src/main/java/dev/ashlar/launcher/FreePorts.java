@@ -21,7 +21,7 @@ final class FreePorts {
       }
     }
     throw new FailedException(
-        "There are no " + count + " free ports in a row between " + FIRST + " and " + LAST);
+        "Cannot find " + count + " consecutive free ports between " + FIRST + " and " + LAST);
   }
 
   private static boolean areFree(int base, int count) {

@@ -63,7 +63,7 @@ final class LocalCluster {
       throw new FailedException(
           "The cluster in "
               + directory.root()
-              + " runs already, "
+              + " is already running "
               + (oneProcess ? "in one process" : "in separate processes")
               + ": stop it with 'bin/ashlar down"
               + dirFlag()
@@ -76,12 +76,12 @@ final class LocalCluster {
     if (missing.isEmpty()) {
       boolean changed = !settings.equals(ClusterSettings.load(directory.settings()));
       settings.store(directory.settings());
-      terminal.out().println("The cluster in " + directory.root() + " runs already.");
+      terminal.out().println("The cluster in " + directory.root() + " is already running.");
       if (changed) {
         terminal
             .out()
             .println(
-                "The new settings hold after 'bin/ashlar down"
+                "The new settings take effect after 'bin/ashlar down"
                     + dirFlag()
                     + "' and 'bin/ashlar up"
                     + dirFlag()
@@ -105,7 +105,7 @@ final class LocalCluster {
       terminal
           .err()
           .println(
-              "The other servers run on: put this right, then run "
+              "The other servers are still running. Fix the problem, then run "
                   + (settings.processes() ? "" : "'bin/ashlar down" + dirFlag() + "' and ")
                   + "'bin/ashlar up"
                   + dirFlag()
@@ -140,7 +140,7 @@ final class LocalCluster {
             .out()
             .println(
                 settings.masterNames().get(i - 1)
-                    + " lost its directory, and with it its vote: a new master takes its place.");
+                    + " lost its data directory and is being replaced by a new master.");
       }
       List<String> late = wiped.stream().map(i -> settings.masterNames().get(i - 1)).toList();
       launch(
@@ -225,9 +225,9 @@ final class LocalCluster {
     if (!wiped.isEmpty()) {
       throw new FailedException(
           settings.masterNames().get(wiped.getFirst() - 1)
-              + " lost its directory, and with it its vote: 'bin/ashlar up --dir "
+              + " lost its data directory and cannot rejoin: 'bin/ashlar up --dir "
               + directory.root()
-              + " --processes --detach' replaces it by a new one");
+              + " --processes --detach' replaces it with a new master");
     }
     if (detach) {
       return background();
@@ -286,7 +286,7 @@ final class LocalCluster {
       if (!e.getValue().isAlive()) {
         String words = Processes.lastWords(directory.console(e.getKey()));
         return e.getKey()
-            + " ended with code "
+            + " exited with code "
             + e.getValue().exitValue()
             + (words.isEmpty() ? "" : " (" + words + ")")
             + "; its log is "
@@ -324,7 +324,7 @@ final class LocalCluster {
 
   private void reach() {
     terminal.out().println("  Use it:   bin/ashlar ls --cluster " + settings.address());
-    terminal.out().println("  or once:  export ASHLAR_CLUSTER=" + settings.address());
+    terminal.out().println("  or set:   export ASHLAR_CLUSTER=" + settings.address());
     terminal.out().println("  Stop it:  bin/ashlar down" + dirFlag());
     terminal.out().flush();
   }
@@ -358,11 +358,11 @@ final class LocalCluster {
                       .println(
                           "ashlar up: "
                               + name
-                              + " ended with code "
+                              + " exited with code "
                               + p.exitValue()
                               + "; 'bin/ashlar up"
                               + dirFlag()
-                              + " --detach' starts it again."));
+                              + " --detach' restarts it."));
     });
     boolean good = true;
     for (Process p : processes.values()) {

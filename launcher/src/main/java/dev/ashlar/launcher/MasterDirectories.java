@@ -45,9 +45,9 @@ final class MasterDirectories {
               + " of "
               + settings.masters()
               + (settings.masters() == 1 ? " master" : " masters")
-              + " lost what was in "
+              + " lost the data in "
               + directory.root().resolve("masters")
-              + ", and with it the names of all files may be lost: put the directories back, or start anew in another --dir");
+              + ", so the metadata of all files may be lost: restore the directories, or create a new cluster in another --dir");
     }
     return wiped;
   }
@@ -87,9 +87,9 @@ final class MasterDirectories {
         } catch (AshlarException e) {
           if (!dead.get().isEmpty() || deadline - System.nanoTime() < 0) {
             throw new FailedException(
-                "The other masters did not take "
+                "The other masters did not accept "
                     + settings.masterNames().get(index - 1)
-                    + " in place of "
+                    + " as a replacement for "
                     + old
                     + ": "
                     + e.getMessage()

@@ -113,7 +113,7 @@ public final class Processes {
                 + process.pid()
                 + " ("
                 + name
-                + ") does not end, not even by SIGKILL: its disk may hang");
+                + ") did not exit after SIGKILL: it may be blocked on disk I/O");
       }
     }
     return killed;
@@ -129,7 +129,7 @@ public final class Processes {
       throw new IOException("Cannot wait for process " + process.pid(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new FailedException("Interrupted while waiting for processes to end", e);
+      throw new FailedException("Interrupted while waiting for processes to exit", e);
     }
   }
 
@@ -146,7 +146,7 @@ public final class Processes {
                 + port
                 + " of "
                 + ClusterSettings.HOST
-                + " is taken by another program: stop that one, or choose other ports with --port (in a new --dir)",
+                + " is in use by another program: stop that program, or choose other ports with --port (in a new --dir)",
             e);
       }
     }

@@ -75,25 +75,25 @@ final class Readiness {
       return "the masters have no leader";
     }
     if (!s.answeredBy().equals(s.leader())) {
-      return "the leader, " + s.leader() + ", does not answer";
+      return "the leader, " + s.leader() + ", is not responding";
     }
     Set<String> absent = new TreeSet<>(settings.masterNames());
     s.masters().stream()
         .filter(m -> m.reachable() || m.leader())
         .forEach(m -> absent.remove(m.name()));
     if (!absent.isEmpty()) {
-      return "no word from " + String.join(", ", absent);
+      return "no response from " + String.join(", ", absent);
     }
     absent.addAll(settings.serverNames());
     s.servers().stream()
         .filter(x -> x.state().equals("up") && x.silentMs() < elapsedMs)
         .forEach(x -> absent.remove(x.name()));
     if (!absent.isEmpty()) {
-      return "no word from " + String.join(", ", absent);
+      return "no response from " + String.join(", ", absent);
     }
     int tolerated =
         Policy.parse(settings.policy()).width() - Policy.parse(settings.policy()).minimumBlocks();
     boolean writable = s.groups().stream().anyMatch(g -> g.missing() <= tolerated);
-    return writable ? "" : "no placement group can take writes";
+    return writable ? "" : "no placement group is writable";
   }
 }

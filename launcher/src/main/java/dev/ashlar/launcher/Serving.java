@@ -45,7 +45,11 @@ final class Serving {
     if (pid != null) {
       if (pid.process().isPresent() && pid.process().get().pid() != ProcessHandle.current().pid()) {
         throw new FailedException(
-            what + " runs already: process " + pid.process().get().pid() + " of " + pid.file());
+            what
+                + " is already running as process "
+                + pid.process().get().pid()
+                + ", according to "
+                + pid.file());
       }
       pid.claim();
     }
@@ -60,7 +64,7 @@ final class Serving {
       throw e;
     }
     untilStopped(() -> {
-      LOG.info("{} stops", what);
+      LOG.info("{} is stopping", what);
       server.close();
       if (pid != null) {
         pid.release();
@@ -89,7 +93,7 @@ final class Serving {
                   try {
                     stop.run();
                   } catch (Exception e) {
-                    LOG.error("The stop was not clean", e);
+                    LOG.error("Shutdown failed", e);
                     code = ExitCode.FAILED;
                   }
                   Runtime.getRuntime().halt(code);
@@ -113,9 +117,9 @@ final class Serving {
       if (t instanceof BindException) {
         return new FailedException(
             what
-                + " cannot take requests at "
+                + " cannot listen on "
                 + address
-                + ": the port is taken or the address is not of this machine",
+                + ": the port is in use or the address does not belong to this machine",
             e);
       }
     }

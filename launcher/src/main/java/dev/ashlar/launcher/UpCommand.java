@@ -28,7 +28,7 @@ final class UpCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "start a cluster on this machine, or what is missing of it";
+    return "start a local cluster, or restart its stopped servers";
   }
 
   @Override
@@ -39,10 +39,12 @@ final class UpCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    All servers run in one process, with one master, unless --processes is given: then each is a process of its own, with three masters.
-    Runs until Ctrl-C, or with --detach in the background until 'bin/ashlar down'. The data stays in D, and so do these settings: a later 'up' needs only --dir.
-    If some of the processes of D run, only the others are started. --servers and --disks may grow from one 'up' to the next;
-    other settings of chunk servers hold for those that are started with them.
+    By default one master and all chunk servers run in a single process. With --processes, each server
+    runs in its own process and there are three masters.
+    The cluster runs until Ctrl-C, or with --detach in the background until 'bin/ashlar down'. Data and
+    settings are kept in D, so a later 'up' needs only --dir.
+    If some servers are already running, only the missing ones are started. --servers and --disks can be
+    increased later. Other chunk server settings apply to each server when it next starts.
     """;
   }
 
@@ -54,14 +56,17 @@ final class UpCommand implements CliCommand {
                 ServerArguments.option(
                     "dir",
                     "D",
-                    "where everything is kept (default ./" + ClusterDirectory.DEFAULT + ")"))
+                    "directory for data, settings and logs (default ./"
+                        + ClusterDirectory.DEFAULT
+                        + ")"))
             .addOption(
                 ServerArguments.option(
                     "masters", "N", "1, 3 or 5 masters (default 1; with --processes 3)"))
             .addOption(
                 ServerArguments.option("servers", "N", "chunk servers (default " + SERVERS + ")"))
             .addOption(
-                ServerArguments.option("disks", "N", "disks (directories) of each (default 1)"))
+                ServerArguments.option(
+                    "disks", "N", "disks (directories) per chunk server (default 1)"))
             .addOption(
                 ServerArguments.option(
                     "policy", "POLICY", "redundancy: rs-K-M, xor-K-1 or mirror-N (default rs-6-3)"))
@@ -69,20 +74,20 @@ final class UpCommand implements CliCommand {
                 ServerArguments.option(
                     "port",
                     "P",
-                    "where clients connect, on loopback; the further ports follow (default "
+                    "client port on loopback; the servers use the ports after it (default "
                         + ClientConfig.DEFAULT_PORT
                         + ")"))
             .addOption(
                 ServerArguments.option(
                     "down-after",
                     "TIME",
-                    "a server silent for so long is rebuilt elsewhere (default "
+                    "rebuild a server's data after it has been unreachable this long (default "
                         + Durations.exact(DOWN_AFTER)
                         + ")"))
-            .addOption(ServerArguments.flag("processes", "every server in a process of its own"))
+            .addOption(ServerArguments.flag("processes", "run each server in a separate process"))
             .addOption(
                 ServerArguments.flag(
-                    "detach", "return when it is ready, and let it run in the background"));
+                    "detach", "run in the background; return when the cluster is ready"));
     ServerSettings.addTo(options);
     return options;
   }
@@ -96,7 +101,7 @@ final class UpCommand implements CliCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
-    in.operands(0, 0, "no operand, only flags");
+    in.operands(0, 0, "options only");
     ClusterDirectory directory = ClusterDirectory.of(in.text("dir", ClusterDirectory.DEFAULT));
     if (Boolean.getBoolean(LocalCluster.BACKGROUND)) {
       return new LocalCluster(directory, ClusterSettings.load(directory.settings()), in.terminal())
@@ -126,7 +131,7 @@ final class UpCommand implements CliCommand {
         in.integer("masters", in.has("processes") ? 3 : 1, 1, ClusterSettings.MAX_MASTERS);
     if (masters % 2 == 0) {
       throw new UsageException(
-          "--masters must be 1, 3 or 5: an even number survives no more losses than the odd one below it");
+          "--masters must be 1, 3 or 5: an even number tolerates no more failures than the odd number below it");
     }
     String policy;
     try {
@@ -168,13 +173,13 @@ final class UpCommand implements CliCommand {
       throws FailedException {
     if (in.text(flag) != null && !kept.equals(asked)) {
       throw new FailedException(
-          "This cluster was made with --"
+          "This cluster was created with --"
               + flag
               + " "
               + kept
-              + ", which cannot become "
+              + ", which cannot be changed to "
               + asked
-              + ": leave the flag out, or make a new cluster in another --dir");
+              + ": omit the option, or create a new cluster in another --dir");
     }
   }
 

@@ -126,7 +126,7 @@ final class AppendWorker extends CheckedClient {
                 + file.name
                 + ", "
                 + content.length
-                + " bytes, lacks what was acknowledged at "
+                + " bytes, is missing acknowledged data at offset "
                 + at);
       }
       at += piece.length;
@@ -135,7 +135,7 @@ final class AppendWorker extends CheckedClient {
     if (!whole
         && !(content.length == at + file.perhaps.length && startsAt(content, at, file.perhaps))) {
       throw new AssertionError(
-          path + "/" + file.name + " has " + content.length + " bytes but was given " + at);
+          path + "/" + file.name + " has " + content.length + " bytes, expected " + at);
     }
   }
 

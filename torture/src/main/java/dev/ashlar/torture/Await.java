@@ -52,6 +52,7 @@ public final class Await {
         throw new AssertionError("Interrupted while waiting: " + what, last);
       }
     } while (System.nanoTime() < deadline || asked < least);
-    throw new AssertionError("Not within " + patience.toSeconds() + " s: " + what, last);
+    throw new AssertionError(
+        "Timed out after " + patience.toSeconds() + " s waiting until: " + what, last);
   }
 }

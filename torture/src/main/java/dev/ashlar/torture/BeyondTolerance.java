@@ -54,20 +54,21 @@ final class BeyondTolerance {
    */
   void away() throws Exception {
     List<Member> gone = tooMany();
-    say("away: " + names(gone));
+    say("stopped: " + names(gone));
     for (Member m : gone) {
       m.kill();
     }
     health.awaitDown(TortureCluster.disks(gone));
     Set<String> unreadable = unreadable();
-    say(unreadable.size() + " files cannot be read meanwhile");
-    mustHave("Only away, but named as lost by the masters", Set.of(), namedAsLost());
-    mustHave("Only away, but lost for fsck", Set.of(), lost(health.fsck(new ArrayList<>())));
+    say(unreadable.size() + " files are temporarily unreadable");
+    mustHave("The masters report unavailable files as lost", Set.of(), namedAsLost());
+    mustHave(
+        "fsck reports unavailable files as lost", Set.of(), lost(health.fsck(new ArrayList<>())));
     cluster.start();
     health.awaitWhole(workload::mustBeFine);
     workload.verify();
     health.awaitClean(workload::mustBeFine);
-    say("back, and everything is there");
+    say("servers restarted; all data is intact");
   }
 
   /** Too many disks are destroyed: each file is read right, or named as lost. */
@@ -84,16 +85,16 @@ final class BeyondTolerance {
     health.awaitServing();
     Set<String> unreadable = unreadable();
     List<String> named = namedAsLost();
-    say(unreadable.size() + " files are lost; named by the masters: " + named.size());
+    say(unreadable.size() + " files are lost; reported by the masters: " + named.size());
     Set<String> found = lost(health.fsck(new ArrayList<>()));
     mustHave("Lost but not found by fsck", found, unreadable);
-    mustHave("Named as lost by the masters, but not by fsck", found, named);
+    mustHave("Reported as lost by the masters, but not by fsck", found, named);
     if (named.size() < LISTED) {
-      mustHave("Lost but not named by the masters", named, unreadable);
+      mustHave("Lost but not reported by the masters", named, unreadable);
     }
     for (String path : named) {
       if (!unreadable.contains(path) && workload.canRead(path)) {
-        throw new AssertionError("Named as lost by the masters, but all there: " + path);
+        throw new AssertionError("Reported as lost by the masters, but readable: " + path);
       }
     }
   }

@@ -12,7 +12,7 @@ final class Commands {
   private Commands() {}
 
   /**
-   * @throws IOException if it cannot be started, fails, or does not end; with what it said
+   * @throws IOException if it cannot be started, fails, or timed out; with what it said
    */
   static void run(String... command) throws IOException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
@@ -20,7 +20,7 @@ final class Commands {
       process.getOutputStream().close();
       if (!process.waitFor(LIMIT_S, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        throw new IOException(String.join(" ", command) + " does not end");
+        throw new IOException(String.join(" ", command) + " timed out");
       }
       String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (process.exitValue() != 0) {

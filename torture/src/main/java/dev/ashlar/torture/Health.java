@@ -41,7 +41,7 @@ final class Health {
     List<String> last = new ArrayList<>();
     try {
       Await.until(
-          "the cluster is whole",
+          "the cluster is fully redundant",
           LIMIT,
           () -> {
             check.run();
@@ -137,7 +137,7 @@ final class Health {
   /** Waits until all servers serve, whatever they lack, and nothing more can be rebuilt. */
   void awaitServing() {
     Await.until(
-        "all servers serve, and what can be rebuilt is",
+        "all servers are up and all possible rebuilds are complete",
         LIMIT,
         () -> {
           ClusterStatus s = files.get().status();

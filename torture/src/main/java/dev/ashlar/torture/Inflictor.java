@@ -207,7 +207,7 @@ final class Inflictor {
         disk.heal();
       }
       if (m.endedByItself() && !hurt.contains(m)) {
-        throw new AssertionError(m.name() + " ended by itself\n" + m.lastWords());
+        throw new AssertionError(m.name() + " exited unexpectedly\n" + m.lastWords());
       }
       if (hurt.contains(m)) {
         m.kill();

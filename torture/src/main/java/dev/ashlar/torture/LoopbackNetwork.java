@@ -26,7 +26,7 @@ record LoopbackNetwork(int port, String reason) implements Network {
 
   @Override
   public void cut(int from, int to) {
-    throw new IllegalStateException("Nothing can be cut on the loopback address");
+    throw new IllegalStateException("The loopback network cannot be partitioned");
   }
 
   @Override

@@ -122,11 +122,11 @@ final class Member implements AutoCloseable {
     disks.forEach(Disk::letGo);
     try {
       if (!p.waitFor(END_S, TimeUnit.SECONDS)) {
-        throw new IOException(name + " (process " + p.pid() + ") does not end");
+        throw new IOException(name + " (process " + p.pid() + ") did not exit");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IOException("Interrupted while " + name + " ends", e);
+      throw new IOException("Interrupted while waiting for " + name + " to exit", e);
     }
   }
 
@@ -168,7 +168,8 @@ final class Member implements AutoCloseable {
     for (Path file : List.of(console(), log)) {
       Optional<String> bug = Bugs.in(file);
       if (bug.isPresent()) {
-        throw new AssertionError(name + " met a bug, see " + file + ":\n" + bug.get());
+        throw new AssertionError(
+            name + " logged an internal error, see " + file + ":\n" + bug.get());
       }
     }
   }

@@ -67,7 +67,7 @@ final class Rounds {
       idle(200 + random.nextInt(LONGEST_PAUSE_MS));
     }
     inflictor.heal(hurt);
-    say("put right");
+    say("faults cleared");
     progress();
     health.awaitWhole(workload::mustBeFine);
     say("whole");
@@ -79,7 +79,7 @@ final class Rounds {
     for (Member m : cluster.all()) {
       m.mustHaveMetNoBug();
     }
-    say("every block verified; " + workload.answered() + " answers so far");
+    say("every block verified; " + workload.answered() + " operations so far");
   }
 
   /** Those that may be hurt in this round: chunk servers as tolerated, and at most one master. */
@@ -118,7 +118,7 @@ final class Rounds {
   private void progress() {
     long goal = workload.answered() + PROGRESS;
     Await.until(
-        "clients get on",
+        "clients make progress",
         PATIENCE,
         () -> {
           workload.mustBeFine();

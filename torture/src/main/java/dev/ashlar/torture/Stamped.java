@@ -85,7 +85,11 @@ public record Stamped(int stamp, int size) {
       Stamped seen = new Stamped(content.getInt(0), content.getInt(4));
       if (seen.size != content.limit() || !ByteBuffer.wrap(seen.bytes()).equals(content)) {
         throw new AssertionError(
-            "Not the bytes of one write: stamp " + seen + ", " + content.limit() + " bytes");
+            "The content does not match any single write: stamp "
+                + seen
+                + ", "
+                + content.limit()
+                + " bytes");
       }
       return seen;
     }

@@ -49,8 +49,8 @@ public final class Torture {
     out.println(
         "disks: "
             + noLayer
-                .map(why -> "plain directories, without faults of their own: " + why)
-                .orElse("on a file system that fails on command"));
+                .map(why -> "plain directories, no disk fault injection: " + why)
+                .orElse("on a fault-injecting file system"));
     Files.createDirectories(dir);
     Thread hook = cleanUpOnSignal();
     Runtime.getRuntime().addShutdownHook(hook);
@@ -132,7 +132,7 @@ public final class Torture {
       workload.verify();
       health.awaitWhole(() -> {});
       health.awaitClean(() -> {});
-      out.println("everything acknowledged is there, and whole");
+      out.println("all acknowledged data is intact and fully redundant");
       if (beyond) {
         BeyondTolerance end = new BeyondTolerance(cluster, plan, workload, health, random, out);
         end.away();
@@ -143,7 +143,7 @@ public final class Torture {
       }
       out.printf(
           Locale.ROOT,
-          "%d rounds in %.1f minutes: %d answers, %d unknown outcomes, %d histories; %s%n",
+          "%d rounds in %.1f minutes: %d operations, %d unknown outcomes, %d histories; %s%n",
           rounds.rounds(),
           (System.nanoTime() - begun) / 60e9,
           workload.answered(),

@@ -33,7 +33,7 @@ public final class TortureCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "run a real cluster under real faults for some minutes, and check it";
+    return "inject faults into a local test cluster and verify its data";
   }
 
   @Override
@@ -44,11 +44,16 @@ public final class TortureCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    Starts 3 masters and 7 chunk servers as processes of their own, lets clients put, replace, append, rename, delete and read, and has things go wrong: processes killed
-    and paused, power cut (what was not synced is lost), disks that return errors, flip bits, are full or destroyed, links cut one way or both. After each round everything is
-    put right and must become whole; every answer and every byte is checked. At the end more is destroyed than is tolerated: that must be told, not hidden.
-    Disks with faults need /dev/fuse, partitions need network namespaces: root has them, others where the system has user namespaces. What is missing is said and left out.
-    What happens follows from the seed, when exactly does not. Exit code 0 only if nothing was violated; then the directory is removed, if it was not given.
+    Starts 3 masters and 7 chunk servers as separate processes. Clients put, replace, append, overwrite,
+    punch holes, clone, rename, delete and read, and check every result against a model.
+    Faults include killed and paused processes, power cuts, I/O errors, flipped bits, full and destroyed
+    disks, and network partitions. After each round the faults are cleared and the cluster must recover.
+    The final phase destroys more disks than the policy tolerates and checks that the loss is reported.
+
+    Disk faults need /dev/fuse and partitions need network namespaces, so run as root or with user
+    namespaces enabled. Unavailable fault types are reported and skipped.
+    The seed determines the faults, but not their exact timing. The exit code is 0 only if every check
+    passed; the directory is then removed, unless it was given with --dir.
     """;
   }
 
@@ -59,18 +64,18 @@ public final class TortureCommand implements CliCommand {
   @Override
   public Options options() {
     return new Options()
-        .addOption(option("minutes", "M", "go on with new rounds for so long (default 5)"))
-        .addOption(option("seed", "S", "what goes wrong follows from it (default: by the clock)"))
-        .addOption(option("dir", "D", "a new or empty directory (default: one below /tmp)"))
+        .addOption(option("minutes", "M", "keep starting new rounds for this long (default 5)"))
+        .addOption(option("seed", "S", "seed for the sequence of faults (default: random)"))
+        .addOption(option("dir", "D", "a new or empty directory (default: a temporary directory)"))
         .addOption(
             option(
                 "port",
                 "P",
-                "first of 20 ports, where there are no network namespaces (default 21000)"))
+                "first of 20 ports, used if network namespaces are unavailable (default 21000)"))
         .addOption(
             Option.builder()
                 .longOpt("tolerable")
-                .desc("end before more is destroyed than is tolerated")
+                .desc("skip the final phase, which destroys more disks than the policy tolerates")
                 .get());
   }
 
@@ -81,7 +86,7 @@ public final class TortureCommand implements CliCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    in.operands(0, 0, "no operand");
+    in.operands(0, 0, "no operands");
     int minutes = in.integer("minutes", 5, 0, MOST_MINUTES);
     int seed =
         in.integer("seed", (int) (System.nanoTime() & Integer.MAX_VALUE), 0, Integer.MAX_VALUE);
@@ -93,7 +98,7 @@ public final class TortureCommand implements CliCommand {
     Path dir = given == null ? Files.createTempDirectory("ashlar-torture") : Path.of(given);
     dir = dir.toAbsolutePath().normalize();
     if (!isEmpty(dir)) {
-      throw new FailedException(dir + " is not an empty directory: name another with --dir");
+      throw new FailedException(dir + " is not an empty directory: choose another with --dir");
     }
     boolean good =
         new Torture(program, dir, port, in.terminal())

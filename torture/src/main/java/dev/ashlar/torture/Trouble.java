@@ -4,18 +4,18 @@ package dev.ashlar.torture;
 enum Trouble {
   // Harm nothing that was acknowledged: any number of them, to anybody.
   KILL("killed", false),
-  STOP("stopped in order and started", false),
+  STOP("restarted cleanly", false),
   PAUSE("paused", false),
-  POWER_CUT("without power", false),
-  ALL_KILLED("everybody killed", false),
-  ALL_WITHOUT_POWER("everybody without power", false),
-  ISOLATE("cut off from everybody", false),
-  DEAF("heard by nobody, hears all", false),
-  SPLIT("split in two", false),
-  PARTED("cut off from one other", false),
+  POWER_CUT("power cut", false),
+  ALL_KILLED("all servers killed", false),
+  ALL_WITHOUT_POWER("power cut on all servers", false),
+  ISOLATE("isolated", false),
+  DEAF("outgoing traffic dropped", false),
+  SPLIT("network split in two", false),
+  PARTED("one link cut", false),
   SLOW("slow disk", false),
   HANG("disk hangs", false),
-  TRANSFER("is to lead", false),
+  TRANSFER("leadership transfer", false),
   SNAPSHOT("a master writes a snapshot", false),
 
   // May cost blocks, or the use of a disk: only to as many as the policy tolerates.

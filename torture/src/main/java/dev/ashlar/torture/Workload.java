@@ -138,7 +138,7 @@ final class Workload implements AutoCloseable {
             t.getName() + " still waits after " + STUCK.toMinutes() + " min for its operations");
       }
     } catch (InterruptedException e) {
-      throw new AssertionError("Nobody interrupts clients", e);
+      throw new AssertionError("A client was interrupted unexpectedly", e);
     }
   }
 
@@ -231,7 +231,7 @@ final class Workload implements AutoCloseable {
   void mustBeFine() {
     Throwable t = failure.get();
     if (t != null) {
-      throw new AssertionError("A client saw what may not be: " + t.getMessage(), t);
+      throw new AssertionError("A client detected a violation: " + t.getMessage(), t);
     }
   }
 
@@ -242,7 +242,7 @@ final class Workload implements AutoCloseable {
     for (Thread t : threads) {
       t.join(Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime())));
       if (t.isAlive()) {
-        throw new AssertionError(t.getName() + " does not come back from the cluster");
+        throw new AssertionError(t.getName() + " is stuck in an operation");
       }
     }
     mustBeFine();
