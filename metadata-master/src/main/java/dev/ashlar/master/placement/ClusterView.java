@@ -17,10 +17,32 @@ public interface ClusterView {
 
   /**
    * @param address host:port of the server that has it now, empty if unknown
-   * @param freeBytes as last reported, less what was promised since
+   * @param freeBytes as last reported
+   * @param usedBytes Ashlar's own data on it
+   * @param fileSystem equal for disks that share free space, 0 if unknown
+   * @param fileSystemFreeBytes the free space that those disks share
    */
-  record DiskView(Health health, String address, long capacityBytes, long freeBytes) {
+  record DiskView(
+      Health health,
+      String address,
+      long capacityBytes,
+      long freeBytes,
+      long usedBytes,
+      long fileSystem,
+      long fileSystemFreeBytes) {
     public static final DiskView UNKNOWN = new DiskView(Health.SUSPECT, "", 0, 0);
+
+    /** A disk that has a file system to itself. */
+    public DiskView(Health health, String address, long capacityBytes, long freeBytes) {
+      this(
+          health,
+          address,
+          capacityBytes,
+          freeBytes,
+          Math.max(0, capacityBytes - freeBytes),
+          0,
+          freeBytes);
+    }
 
     /** Whether new blocks can be put on it. */
     public boolean writable() {

@@ -18,9 +18,12 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -36,7 +39,8 @@ public record Topology(
     SortedMap<Long, DiskRow> disks,
     SortedMap<Long, GroupRow> groups,
     SortedMap<Long, GroupCounts> counts,
-    List<TokenKeyRow> keys) {
+    List<TokenKeyRow> keys,
+    Lifecycle lifecycle) {
 
   public static Topology load(ReadTxn txn) {
     Tables t = new Tables(txn);
@@ -52,13 +56,49 @@ public record Topology(
         .forEach(f -> counts.put(Keys.number(f.key(), 0), f.row()));
     List<TokenKeyRow> keys =
         t.all(TokenKeyRow.class, Table.TOKEN_KEYS.key()).stream().map(Found::row).toList();
+    Lifecycle lifecycle = Lifecycle.load(t, disks.values());
+    hideRemoved(lifecycle, servers, disks, groups.values());
     return new Topology(
         t.cluster(),
         Collections.unmodifiableSortedMap(servers),
         Collections.unmodifiableSortedMap(disks),
         Collections.unmodifiableSortedMap(groups),
         Collections.unmodifiableSortedMap(counts),
-        keys);
+        keys,
+        lifecycle);
+  }
+
+  /** Removed disks stay visible while a group names them, and so do their servers. */
+  private static void hideRemoved(
+      Lifecycle lifecycle,
+      Map<String, ServerRow> servers,
+      Map<Long, DiskRow> disks,
+      Collection<GroupRow> groups) {
+    Set<Long> hidden = new HashSet<>();
+    disks.keySet().stream().filter(lifecycle::removed).forEach(hidden::add);
+    if (!hidden.isEmpty()) {
+      for (GroupRow group : groups) {
+        Arrays.stream(group.members()).forEach(hidden::remove);
+        Arrays.stream(group.replacements()).forEach(hidden::remove);
+      }
+      hidden.forEach(disks::remove);
+    }
+    servers
+        .values()
+        .removeIf(s ->
+            lifecycle.serverRemoved(s.server(), s.startedMs())
+                && disks.values().stream().noneMatch(d -> d.server().equals(s.server())));
+  }
+
+  /** The host of a disk: the name of its chunk server. */
+  public String host(long disk) {
+    DiskRow d = disks.get(disk);
+    return d == null ? domain(disk) : d.server();
+  }
+
+  /** Whether the disk's server is in maintenance. */
+  public boolean inMaintenance(long disk) {
+    return lifecycle.inMaintenance(host(disk));
   }
 
   /** The failure domain of a disk: its own label, else its server's, else its server. */

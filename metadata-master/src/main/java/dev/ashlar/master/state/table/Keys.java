@@ -41,6 +41,10 @@ public final class Keys {
     DELETIONS(19),
     TOKEN_KEYS(20),
     MASTERS(21),
+    /** (disk) of disks that an operator drained, failed or removed. */
+    DISK_MODES(60),
+    /** (name) of servers that are draining, in maintenance or removed. */
+    SERVER_MODES(61),
     /** (inode) of files whose first bytes are in a pack. */
     SLICES(22),
     /** (inode of the pack). */
