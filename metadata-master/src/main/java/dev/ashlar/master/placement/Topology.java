@@ -42,6 +42,17 @@ public record Topology(
     List<TokenKeyRow> keys,
     Lifecycle lifecycle) {
 
+  /** A topology in which no operator decision is in force. */
+  public Topology(
+      ClusterRow cluster,
+      SortedMap<String, ServerRow> servers,
+      SortedMap<Long, DiskRow> disks,
+      SortedMap<Long, GroupRow> groups,
+      SortedMap<Long, GroupCounts> counts,
+      List<TokenKeyRow> keys) {
+    this(cluster, servers, disks, groups, counts, keys, Lifecycle.NONE);
+  }
+
   public static Topology load(ReadTxn txn) {
     Tables t = new Tables(txn);
     SortedMap<String, ServerRow> servers = new TreeMap<>();
