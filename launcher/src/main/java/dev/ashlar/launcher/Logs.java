@@ -5,13 +5,17 @@ import java.nio.file.Path;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
 import java.util.logging.Level;
-import java.util.logging.LogManager;
 import java.util.logging.Logger;
 
 /**
  * Where log lines of this process go. The loggers are java.util.logging's, reached through SLF4J.
  */
 final class Logs {
+  static {
+    // Read once, when the first logger is created.
+    System.setProperty("java.util.logging.manager", ShutdownSafeLogManager.class.getName());
+  }
+
   /** Held, since java.util.logging forgets levels of loggers that nobody holds. */
   private static final Logger ROOT = Logger.getLogger("");
 
@@ -30,7 +34,7 @@ final class Logs {
    * debug, all to standard error.
    */
   static void ofCommand(boolean debug) {
-    LogManager.getLogManager().reset();
+    removeHandlers();
     if (debug) {
       ConsoleHandler handler = new ConsoleHandler();
       handler.setFormatter(new LogLine());
@@ -43,7 +47,7 @@ final class Logs {
 
   /** A server in the foreground. */
   static void toStandardError() {
-    LogManager.getLogManager().reset();
+    removeHandlers();
     ConsoleHandler handler = new ConsoleHandler();
     handler.setFormatter(new LogLine());
     install(handler);
@@ -51,8 +55,18 @@ final class Logs {
 
   /** A server with a log file, bounded in size. */
   static void toFile(Path file, long limitBytes) throws IOException {
-    LogManager.getLogManager().reset();
+    removeHandlers();
     install(new BoundedLog(file, limitBytes));
+  }
+
+  private static void removeHandlers() {
+    for (Handler handler : ROOT.getHandlers()) {
+      ROOT.removeHandler(handler);
+      handler.close();
+    }
+    OWN.setLevel(null);
+    RATIS.setLevel(null);
+    APPENDER.setLevel(null);
   }
 
   private static void install(Handler handler) {
