@@ -26,8 +26,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.net.InetAddress;
@@ -420,6 +422,18 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** What the master that happens to answer knows: only the leader knows the servers. */
   private ClusterStatus ownStatus() throws AshlarException {
     return masters.query(new MasterRequest.GetStatus(), MasterReply.StatusReply.class).status();
+  }
+
+  /** Returns the leader's verdict on the cluster, and the further failures that it tolerates. */
+  public HealthReport health() throws AshlarException {
+    return masters.query(new MasterRequest.GetHealth(), MasterReply.HealthReply.class).report();
+  }
+
+  /** Returns one page of the files that would be unreadable without these disks. */
+  public RiskPage risk(long[] lostDisks, RiskPage.Cursor from) throws AshlarException {
+    return masters
+        .query(new MasterRequest.GetRisk(lostDisks, from), MasterReply.RiskReply.class)
+        .page();
   }
 
   /**

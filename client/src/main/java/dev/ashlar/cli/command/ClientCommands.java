@@ -26,6 +26,8 @@ public final class ClientCommands {
             "State of a cluster",
             List.of(
                 new StatusCommand(),
+                new HealthCommand(),
+                new RiskCommand(),
                 new FsckCommand(),
                 new WaitHealthyCommand(),
                 new MastersCommand())));

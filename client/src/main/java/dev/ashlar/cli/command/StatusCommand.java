@@ -22,7 +22,7 @@ public final class StatusCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "show masters, servers, disks, groups, redundancy and rebuild progress";
+    return "show health, masters, servers, disks, groups, redundancy and rebuild progress";
   }
 
   @Override
@@ -33,8 +33,8 @@ public final class StatusCommand implements CliCommand {
   @Override
   public Options options() {
     return Connection.options()
-        .addOption(Opt.flag("groups", "one line for each placement group too"))
-        .addOption(Opt.flag("json", "one JSON object, see docs/OPERATIONS.md"));
+        .addOption(Opt.flag("groups", "also list each placement group"))
+        .addOption(Opt.flag("json", "print one JSON object"));
   }
 
   @Override
@@ -47,10 +47,11 @@ public final class StatusCommand implements CliCommand {
     in.operands(0, 0, "no operand");
     try (Connection connection = Connection.open(in, PATIENCE)) {
       var status = connection.fs().status();
+      HealthView health = HealthView.fetch(connection.fs(), status);
       if (in.has("json")) {
-        in.terminal().out().println(Json.pretty(status));
+        in.terminal().out().println(Json.pretty(StatusJson.of(status, health)));
       } else {
-        new StatusPage(status, in.terminal().out()).print(in.has("groups"));
+        new StatusPage(status, health, in.terminal().out()).print(in.has("groups"));
       }
       return ExitCode.GOOD;
     }

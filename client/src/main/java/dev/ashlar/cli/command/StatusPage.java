@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -13,9 +14,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** The cluster's state for people. */
-record StatusPage(ClusterStatus s, PrintStream out) {
+record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
   void print(boolean groups) {
-    out.printf("cluster %x, policy %s: %s%n", s.cluster(), s.policy(), verdict(s));
+    out.printf("cluster %x, policy %s: %s%n", s.cluster(), s.policy(), health.headline());
+    health.print(out);
     masters();
     if (!s.answeredBy().equals(s.leader())) {
       return;
@@ -27,33 +29,6 @@ record StatusPage(ClusterStatus s, PrintStream out) {
     out.printf(
         "files       %d files, %d directories, %s%n",
         s.files(), s.directories(), Sizes.human(s.dataBytes()));
-  }
-
-  /** The one thing to know first. */
-  static String verdict(ClusterStatus s) {
-    ClusterStatus.Redundancy r = s.redundancy();
-    if (s.leader().isEmpty()) {
-      return "no leader, nothing can be done until a majority of the masters is there";
-    }
-    if (!s.answeredBy().equals(s.leader())) {
-      return "the leader, "
-          + s.leader()
-          + ", does not answer; "
-          + s.answeredBy()
-          + " knows no more than this";
-    }
-    if (r.lost() + r.away() > 0) {
-      return r.lost() + r.away() + " chunks cannot be read at present";
-    }
-    if (r.degraded() > 0) {
-      return "all data is readable, "
-          + r.degraded()
-          + " of "
-          + r.chunks()
-          + " chunks lack redundancy"
-          + (r.critical() > 0 ? ", " + r.critical() + " of them survive no further loss" : "");
-    }
-    return "healthy";
   }
 
   private void masters() {
@@ -80,14 +55,15 @@ record StatusPage(ClusterStatus s, PrintStream out) {
       List<ClusterStatus.Disk> disks =
           s.disks().stream().filter(d -> d.server().equals(server.name())).toList();
       String state =
-          server.state().equals("up")
-              ? "up"
+          server.state().equals("up") || server.state().equals("unreachable")
+              ? server.state()
               : server.state()
                   + ", silent "
                   + Durations.human(Duration.ofMillis(server.silentMs()));
       if (disks.isEmpty()) {
         rows.add(
-            List.of(server.name(), server.address(), server.domain(), state, "-", "", "", "", ""));
+            List.of(
+                server.name(), server.address(), server.domain(), state, "-", "", "", "", "", ""));
       }
       boolean first = true;
       for (ClusterStatus.Disk d : disks) {
@@ -97,17 +73,27 @@ record StatusPage(ClusterStatus s, PrintStream out) {
                 first ? server.address() : "",
                 first ? server.domain() : "",
                 first ? state : "",
-                Long.toHexString(d.id()),
+                DiskName.id(d.id()),
                 d.state() + (d.error().isEmpty() ? "" : ": " + Terminal.harmless(d.error())),
                 Sizes.human(d.usedBytes()),
                 Sizes.human(d.freeBytes()),
-                d.blocks() + ""));
+                d.blocks() + "",
+                Terminal.harmless(d.path())));
         first = false;
       }
     }
     table(
         List.of(
-            "server", "address", "domain", "state", "disk", "disk state", "used", "free", "blocks"),
+            "server",
+            "address",
+            "domain",
+            "state",
+            "disk",
+            "disk state",
+            "used",
+            "free",
+            "blocks",
+            "path"),
         rows);
   }
 
@@ -157,7 +143,7 @@ record StatusPage(ClusterStatus s, PrintStream out) {
 
   private static String ids(long[] disks) {
     return Arrays.stream(disks)
-        .mapToObj(d -> d == 0 ? "-" : Long.toHexString(d))
+        .mapToObj(d -> d == 0 ? "-" : DiskName.id(d))
         .collect(Collectors.joining(" "));
   }
 
@@ -168,7 +154,7 @@ record StatusPage(ClusterStatus s, PrintStream out) {
         r.chunks(), r.whole(), r.degraded(), r.critical(), r.away(), r.lost(), r.missingBlocks());
     r.lostFiles().forEach(f -> out.println("  lost: " + Terminal.harmless(f)));
     if (r.lost() > 0 && r.lostFiles().size() >= 100) {
-      out.println("  'bin/ashlar fsck' names them all");
+      out.println("  'ashlar fsck' lists all lost files");
     }
   }
 

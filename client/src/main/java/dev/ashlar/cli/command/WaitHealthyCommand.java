@@ -43,8 +43,9 @@ public final class WaitHealthyCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    Exit code 0 as soon as every chunk has all its blocks in service, no rebuild is pending, and every server that counts as up was heard since the command
-    began: so a server that was killed just before is not overlooked. 1 if that is not so when the time is over.
+    Exits with 0 once every chunk has all its blocks in service, no rebuild is pending, and every
+    server that is up has sent a heartbeat since the command started. Exits with 1 on timeout.
+    Only redundancy is checked: 'ashlar health' also reports full disks, missing masters and more.
     """;
   }
 
@@ -52,13 +53,12 @@ public final class WaitHealthyCommand implements CliCommand {
   public Options options() {
     return Connection.options()
         .addOption(
-            Opt.value(
-                "timeout", "TIME", "how long to wait at most, as 500ms, 90s or 2m (default 120s)"));
+            Opt.value("timeout", "TIME", "maximum wait, such as 500ms, 90s or 2m (default 120s)"));
   }
 
   @Override
   public List<String> examples() {
-    return List.of("bin/ashlar wait-healthy --timeout 10m && echo all is whole");
+    return List.of("bin/ashlar wait-healthy --timeout 10m && echo fully redundant");
   }
 
   @Override
@@ -117,7 +117,7 @@ public final class WaitHealthyCommand implements CliCommand {
             .filter(x -> x.state().equals("up") && x.silentMs() >= elapsedMs)
             .map(ClusterStatus.Server::name)
             .toList();
-    return silent.isEmpty() ? "" : "no word yet from " + String.join(", ", silent);
+    return silent.isEmpty() ? "" : "no heartbeat yet from " + String.join(", ", silent);
   }
 
   private static String missing(ClusterStatus s) {

@@ -58,7 +58,7 @@ class WaitHealthyCommandTest {
     server("server-1", "up", 0);
     server("server-2", "up", ELAPSED_MS);
     server("server-3", "up", 9_000);
-    assertEquals("no word yet from server-2, server-3", missing());
+    assertEquals("no heartbeat yet from server-2, server-3", missing());
   }
 
   @Test

@@ -46,6 +46,7 @@ public final class Leader {
   private final LongSupplier clock;
   private final LongSupplier wallMs;
   private final Liveness liveness;
+  private final HealthMonitor health;
   private final TaskBoard board;
   private final Signing signing;
   private final Leases leases;
@@ -89,6 +90,8 @@ public final class Leader {
     signing = new Signing(timing.tokenLife(), timing.keyAge(), wallMs);
     signing.update(metadata.topology(), clock.getAsLong());
     liveness = new Liveness(timing, metadata.topology(), clock);
+    health =
+        new HealthMonitor(metadata, liveness, timing, () -> new Status(config, metadata).of(this));
     board = new TaskBoard(term << 36, timing.rebuildBytesPerSecond(), clock);
     leases = new Leases(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
     Strays strays = new Strays();
@@ -111,6 +114,10 @@ public final class Leader {
     return healing;
   }
 
+  public HealthMonitor health() {
+    return health;
+  }
+
   public Leases leases() {
     return leases;
   }
@@ -130,6 +137,7 @@ public final class Leader {
     masters = masters();
     signing.update(topology, clock.getAsLong());
     forgive();
+    duty("log cluster events", () -> health.run(topology));
     duty("expire tasks", board::expire);
     duty("give up on silent servers", () -> board.silent(liveness.freeSlots().keySet()));
     duty("look after leases", leases::run);
@@ -171,12 +179,13 @@ public final class Leader {
     board.listed(h.server(), h.beat(), h.tasks());
     reports.bad(h.server(), h.bad());
     return new MasterReply.Orders(
-        topology.cluster().cluster(),
-        signing.keys(),
-        board.take(h.server(), h.freeSlots(), h.beat()),
-        liveness.wanted(h.server()),
-        masters,
-        wallMs.getAsLong());
+            topology.cluster().cluster(),
+            signing.keys(),
+            board.take(h.server(), h.freeSlots(), h.beat()),
+            liveness.wanted(h.server()),
+            masters,
+            wallMs.getAsLong())
+        .withProbes(liveness.probes(h.server(), h.probed()));
   }
 
   private List<String> masters() {

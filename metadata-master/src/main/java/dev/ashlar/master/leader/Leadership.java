@@ -96,11 +96,11 @@ public final class Leadership implements AutoCloseable {
     boolean leads = r.isLeader();
     if (l != null && (!leads || l.term() != term)) {
       leader = null;
-      LOG.info("{} leads no longer (term {})", config.name(), l.term());
+      LOG.info("Master {} is no longer the leader (term {})", config.name(), l.term());
     }
     if (leads && leader == null) {
       leader = new Leader(term, metadata, config, identity, pulse, pokes::raise);
-      LOG.info("{} leads in term {}", config.name(), term);
+      LOG.info("Master {} became the leader in term {}", config.name(), term);
       return true;
     }
     return false;

@@ -1,6 +1,9 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.DuplicateDisks;
+import dev.ashlar.master.health.Reachability;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
@@ -9,15 +12,18 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import dev.ashlar.protocol.message.Probe;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -43,19 +49,14 @@ final class Liveness implements ClusterView {
 
   private Topology topology;
 
-  /** How long an unanswered wish for digests waits before it is repeated. */
-  private static final long ASK_AGAIN_NS = 30_000_000_000L;
+  private final Reachability reachability = new Reachability(this::live);
+  private final DuplicateDisks duplicates = new DuplicateDisks();
 
   /**
    * Digests asked for with one heartbeat: each makes the master read the chunks of all groups on
    * the disk.
    */
   private static final int ASK_AT_ONCE = 4;
-
-  /**
-   * The first wait before digests that differed are compared again; each next one is twice as long.
-   */
-  private static final long COMPARE_AGAIN_NS = 2_000_000_000L;
 
   /** Earlier processes remembered per server. */
   private static final int PROCESSES = 16;
@@ -84,6 +85,11 @@ final class Liveness implements ClusterView {
 
     String address = "";
     int freeSlots;
+
+    /** Address of another process that last claimed this name, and when it did. */
+    String rivalAddress = "";
+
+    long rivalNs;
   }
 
   /** The first of some heartbeats of a process. */
@@ -97,32 +103,16 @@ final class Liveness implements ClusterView {
     /** For a disk that is opening: when that was first heard. */
     long openingNs;
 
-    long digestNs;
-    boolean digestDue = true;
-    long askedNs;
-    boolean asked;
+    final DigestSchedule digests;
 
-    /** Something happened since it was asked: the answer may be from before. */
-    boolean again;
-
-    long notBeforeNs;
-    long waitNs = COMPARE_AGAIN_NS;
-
-    Disk(String server, DiskReport report) {
+    Disk(String server, DiskReport report, long reportNs) {
+      digests = new DigestSchedule(reportNs);
       this.server = server;
       this.report = report;
     }
 
     boolean opening() {
       return report.state() == DiskState.OPENING;
-    }
-
-    /** Something happened to it: what it has is to be compared soon. */
-    void due(long now) {
-      digestDue = true;
-      again = asked;
-      notBeforeNs = now;
-      waitNs = COMPARE_AGAIN_NS;
     }
   }
 
@@ -176,7 +166,7 @@ final class Liveness implements ClusterView {
     for (long id : members) {
       Disk disk = disks.get(id);
       if (disk != null && (after == null || !after.has(id))) {
-        disk.due(now);
+        disk.digests.compareSoon(now);
       }
     }
   }
@@ -192,6 +182,10 @@ final class Liveness implements ClusterView {
     Server before = servers.get(h.server());
     ServerRow row = topology.servers().get(h.server());
     boolean silent = before == null || now - before.heardNs >= suspectNs;
+    if (before != null && elsewhere(before, h)) {
+      before.rivalAddress = h.address();
+      before.rivalNs = now;
+    }
     if (!silent && elsewhere(before, h) || late(before, row, h, now)) {
       throw new AshlarException(
           ErrorCode.EXISTS,
@@ -224,6 +218,7 @@ final class Liveness implements ClusterView {
     s.beatNs = now;
     s.address = h.address();
     s.freeSlots = Math.max(0, h.freeSlots());
+    reachability.heard(h.server(), h.address(), returned || restarted, now);
     List<LogCommand> commands = new ArrayList<>();
     if (row == null
         || !row.address().equals(h.address())
@@ -277,23 +272,22 @@ final class Liveness implements ClusterView {
     if (!up && !here && row != null && !row.server().equals(h.server())) {
       return; // it was taken out there, and is in service elsewhere
     }
-    if (known != null
-        && !known.server.equals(h.server())
-        && known.listed
-        && known.report.state() != DiskState.FAILED
-        && !silent(known.server, now)) {
-      return; // a copy of a disk that is in service elsewhere: the first one counts
+    if (!here && ownedElsewhere(d.disk(), h.server(), now)) {
+      duplicates.rejected(d.disk(), h.server(), d.path());
+      return;
+    }
+    if (up) {
+      duplicates.accepted(d.disk(), h.server());
     }
     if (known == null || !known.server.equals(h.server())) {
-      known = new Disk(h.server(), d);
+      known = new Disk(h.server(), d, reportNs);
       known.openingNs = now;
       disks.put(d.disk(), known);
     } else if (!known.opening()) {
       known.openingNs = now;
     }
     if (anew || !known.listed || up && known.report.state() == DiskState.FAILED) {
-      known.asked = false; // whoever was asked may be gone
-      known.due(now);
+      known.digests.returned(now);
     }
     known.report = d;
     known.listed = true;
@@ -324,11 +318,31 @@ final class Liveness implements ClusterView {
   }
 
   /**
+   * Whether another server keeps the disk that {@code claimant} lists. A moved disk changes hands
+   * as soon as its old server is silent. A known clone is out of date, so it waits until that
+   * server is down. A new leader gives the registered server time to report first.
+   */
+  private boolean ownedElsewhere(long disk, String claimant, long now) {
+    Disk known = disks.get(disk);
+    if (known == null) {
+      DiskRow row = topology.disks().get(disk);
+      return row != null
+          && !row.server().equals(claimant)
+          && row.state() != DiskState.FAILED
+          && silentNs(row.server(), now) < suspectNs;
+    }
+    return known.listed
+        && known.report.state() != DiskState.FAILED
+        && silentNs(known.server, now) < (duplicates.isClone(disk, claimant) ? downNs : suspectNs);
+  }
+
+  /**
    * A disk that its server had and does not list any more is lost at once. One that it never had in
    * service, as it could not be opened there, is nothing to it: it may come into service elsewhere.
    */
   private void unlisted(Heartbeat h, List<LogCommand> commands) {
     Set<Long> listed = h.disks().stream().map(DiskReport::disk).collect(Collectors.toSet());
+    duplicates.retain(h.server(), listed);
     disks
         .entrySet()
         .removeIf(e ->
@@ -339,7 +353,8 @@ final class Liveness implements ClusterView {
       boolean elsewhere =
           disks.containsKey(row.id()) && !disks.get(row.id()).server.equals(h.server());
       if (row.server().equals(h.server()) && !elsewhere && !listed.contains(row.id())) {
-        Disk known = disks.computeIfAbsent(row.id(), id -> new Disk(h.server(), gone(row)));
+        Disk known =
+            disks.computeIfAbsent(row.id(), id -> new Disk(h.server(), gone(row), reportNs));
         known.listed = false;
         known.report = gone(row);
         if (row.state() != DiskState.FAILED) {
@@ -363,7 +378,11 @@ final class Liveness implements ClusterView {
         0,
         0,
         0,
-        "its server does not list it any more");
+        "its server no longer reports it");
+  }
+
+  private boolean live(String server) {
+    return !silent(server, clock.getAsLong());
   }
 
   private boolean silent(String server, long now) {
@@ -409,13 +428,38 @@ final class Liveness implements ClusterView {
       return Health.LOST;
     }
     long silent = silentNs(server, now);
-    if (silent >= downNs) {
+    OptionalLong unreachableSince = reachability.unreachableSinceNs(server);
+    if (Math.max(silent, now - unreachableSince.orElse(now)) >= downNs) {
       return Health.DOWN;
     }
-    if (silent >= suspectNs) {
+    if (silent >= suspectNs || unreachableSince.isPresent()) {
       return Health.SUSPECT;
     }
     return known.report.state() == DiskState.FULL ? Health.FULL : Health.UP;
+  }
+
+  /** Takes the probe results of an accepted heartbeat and returns that server's next probes. */
+  synchronized List<Probe> probes(String server, List<Probe.Result> results) {
+    results.forEach(result -> reachability.probed(server, result));
+    return reachability.due(server, clock.getAsLong());
+  }
+
+  /** Describes unreachable servers, cloned disks, and server names that are used twice. */
+  synchronized List<HealthReason> healthReasons() {
+    List<HealthReason> reasons = new ArrayList<>(reachability.reasons());
+    reasons.addAll(duplicates.reasons(topology, this::live));
+    servers.forEach((name, s) -> {
+      boolean rival = !s.rivalAddress.isEmpty() && !s.rivalAddress.equals(s.address);
+      if (rival && clock.getAsLong() - s.rivalNs < suspectNs) {
+        reasons.add(
+            HealthReason.warn(
+                "SERVER_NAME_CONFLICT",
+                "The server at %s is refused: its name, %s, is in use at %s"
+                    .formatted(s.rivalAddress, name, s.address),
+                "Give it another --name, and empty disks if it is a clone"));
+      }
+    });
+    return reasons;
   }
 
   /** The view as it is now, of all registered disks: constant. */
@@ -451,18 +495,14 @@ final class Liveness implements ClusterView {
     List<Long> wanted = new ArrayList<>();
     for (Map.Entry<Long, Disk> e : disks.entrySet()) {
       Disk d = e.getValue();
-      boolean due = d.digestDue && now - d.notBeforeNs >= 0 || now - d.digestNs >= reportNs;
-      boolean waiting = d.asked && now - d.askedNs < ASK_AGAIN_NS;
+
       if (d.server.equals(server)
           && d.listed
           && d.report.state() != DiskState.FAILED
           && !d.opening()
-          && due
-          && !waiting
           && topology.disks().containsKey(e.getKey())
-          && wanted.size() < ASK_AT_ONCE) {
-        d.asked = true;
-        d.askedNs = now;
+          && wanted.size() < ASK_AT_ONCE
+          && d.digests.ask(now)) {
         wanted.add(e.getKey());
       }
     }
@@ -472,12 +512,8 @@ final class Liveness implements ClusterView {
   /** The digests of a disk came in, and all is as it should be. */
   synchronized void agreed(long disk) {
     Disk d = disks.get(disk);
-    if (d != null && d.asked) { // else its server started anew since it was asked
-      d.digestDue = d.again;
-      d.again = false;
-      d.digestNs = clock.getAsLong();
-      d.asked = false;
-      d.waitNs = COMPARE_AGAIN_NS;
+    if (d != null) {
+      d.digests.agreed(clock.getAsLong());
     }
   }
 
@@ -489,13 +525,7 @@ final class Liveness implements ClusterView {
   synchronized void differed(long disk) {
     Disk d = disks.get(disk);
     if (d != null) {
-      long now = clock.getAsLong();
-      d.digestDue = true;
-      d.digestNs = now;
-      d.asked = false;
-      d.notBeforeNs = d.again ? now : now + d.waitNs;
-      d.again = false;
-      d.waitNs = Math.min(2 * d.waitNs, Math.max(COMPARE_AGAIN_NS, reportNs));
+      d.digests.differed(clock.getAsLong());
     }
   }
 
@@ -503,7 +533,7 @@ final class Liveness implements ClusterView {
   synchronized void compareSoon(long disk) {
     Disk d = disks.get(disk);
     if (d != null) {
-      d.due(clock.getAsLong());
+      d.digests.compareSoon(clock.getAsLong());
     }
   }
 
@@ -529,6 +559,9 @@ final class Liveness implements ClusterView {
     long now = clock.getAsLong();
     long silent = silentNs(row.server(), now);
     String state = silent >= downNs ? "down" : s == null || silent >= suspectNs ? "suspect" : "up";
+    if (state.equals("up") && reachability.unreachableSinceNs(row.server()).isPresent()) {
+      state = "unreachable";
+    }
     return s == null
         ? new ServerView(row.address(), silent / 1_000_000, state)
         : new ServerView(s.address, (now - s.beatNs) / 1_000_000, state);

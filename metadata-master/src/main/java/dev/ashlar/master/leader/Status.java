@@ -108,7 +108,7 @@ public final class Status {
     return rows;
   }
 
-  private static List<ClusterStatus.Server> servers(Topology t, Liveness liveness) {
+  static List<ClusterStatus.Server> servers(Topology t, Liveness liveness) {
     Map<String, Integer> disks = new HashMap<>();
     t.disks().values().forEach(d -> disks.merge(d.server(), 1, Integer::sum));
     List<ClusterStatus.Server> rows = new ArrayList<>();
@@ -129,7 +129,7 @@ public final class Status {
     return rows;
   }
 
-  private static List<ClusterStatus.Disk> disks(Topology t, Liveness liveness) {
+  static List<ClusterStatus.Disk> disks(Topology t, Liveness liveness) {
     List<ClusterStatus.Disk> rows = new ArrayList<>();
     for (DiskRow d : t.disks().values()) {
       DiskReport r = liveness.report(d.id());

@@ -144,6 +144,8 @@ final class Front implements RpcHandler {
 
   private Message answer(MasterRequest request, Node node, Leader leader) throws AshlarException {
     return switch (request) {
+      case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
+      case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
       case MasterRequest.BlockReport b -> leader.reports().judge(b);
       case MasterRequest.KeepAlive k -> keepAlive(k, node, leader);

@@ -33,7 +33,10 @@ record Pools(ExecutorService requests, ExecutorService scans, ExecutorService ad
   /** Where this is answered. */
   ExecutorService answering(Message request) {
     return switch (request) {
-      case MasterRequest.BlockDigests _, MasterRequest.BlockReport _, MasterRequest.ScanFiles _ ->
+      case MasterRequest.GetRisk _,
+          MasterRequest.BlockDigests _,
+          MasterRequest.BlockReport _,
+          MasterRequest.ScanFiles _ ->
           scans;
       default -> requests;
     };

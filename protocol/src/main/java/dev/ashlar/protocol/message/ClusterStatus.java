@@ -37,7 +37,7 @@ public record ClusterStatus(
       long applied) {}
 
   /**
-   * @param state up, suspect or down
+   * @param state up, suspect, down, or unreachable (sends heartbeats but cannot be reached)
    */
   public record Server(
       String name, String address, String domain, String state, long silentMs, int disks) {}

@@ -17,9 +17,7 @@ public record HealthReport(List<HealthReason> reasons, Tolerance tolerance) {
    * @param hosts chunk servers
    * @param masters masters that may fail without loss of the majority
    */
-  public record Tolerance(int disks, int hosts, int domains, int masters) {
-    public static final Tolerance NONE = new Tolerance(0, 0, 0, 0);
-  }
+  public record Tolerance(int disks, int hosts, int domains, int masters) {}
 
   /** Returns the highest severity among the reasons. */
   public Severity verdict() {

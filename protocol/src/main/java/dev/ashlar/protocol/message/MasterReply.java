@@ -65,6 +65,12 @@ public sealed interface MasterReply extends Message {
   @Tag(311)
   record StatusReply(ClusterStatus status) implements MasterReply {}
 
+  @Tag(1250)
+  record HealthReply(HealthReport report) implements MasterReply {}
+
+  @Tag(1251)
+  record RiskReply(RiskPage page) implements MasterReply {}
+
   /**
    * A page of files.
    *

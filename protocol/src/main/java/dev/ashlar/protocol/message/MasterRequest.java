@@ -73,6 +73,16 @@ public sealed interface MasterRequest extends Message {
   @Tag(110)
   record GetStatus() implements MasterRequest {}
 
+  /** Answered by {@link MasterReply.HealthReply}. */
+  @Tag(1200)
+  record GetHealth() implements MasterRequest {}
+
+  /**
+   * The files that are unreadable without these disks. Answered by {@link MasterReply.RiskReply}.
+   */
+  @Tag(1201)
+  record GetRisk(long[] disks, RiskPage.Cursor from) implements MasterRequest {}
+
   /**
    * Files (not directories) with inode above {@code after}, at most {@code limit}, for fsck.
    * Answered by {@link MasterReply.Files}.

@@ -1,0 +1,75 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.apache.commons.cli.Options;
+
+/** health: one verdict for people and monitoring systems. */
+public final class HealthCommand implements CliCommand {
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(15);
+
+  @Override
+  public String name() {
+    return "health";
+  }
+
+  @Override
+  public String summary() {
+    return "report OK, WARN or ERROR, with reasons, remedies and failure tolerance";
+  }
+
+  @Override
+  public String arguments() {
+    return "[--json] [--timeout 15s]";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Exits with 0 for OK, 1 for WARN (the cluster needs attention) and 2 for ERROR (data cannot be
+    read or written, or no leader answers). Each reason has a stable code for scripts.
+    "may fail" is the number of disks, or hosts (chunk servers), or failure domains that may still
+    fail at once, whichever they are, with all data readable.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOption(Opt.flag("json", "print one JSON object"))
+        .addOption(Opt.value("timeout", "TIME", "how long to wait for a leader (default 15s)"));
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of("bin/ashlar health", "bin/ashlar health --json | jq -r '.reasons[].code'");
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException {
+    in.operands(0, 0, "no operand");
+    Duration timeout = in.duration("timeout", DEFAULT_TIMEOUT);
+    if (!timeout.isPositive()) {
+      throw new UsageException("--timeout must be greater than zero");
+    }
+    HealthView health;
+    try (Connection connection = Connection.open(in, timeout)) {
+      health = HealthView.fetch(connection.fs());
+    } catch (IOException e) {
+      health = HealthView.noLeader(Program.explain(e)); // the usual exit code 1 would mean WARN
+    }
+    if (in.has("json")) {
+      in.terminal().out().println(Json.pretty(health));
+    } else {
+      health.print(in.terminal().out());
+    }
+    return health.exitCode();
+  }
+}

@@ -1,0 +1,112 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cluster's health as {@code health} and {@code status} show it. The components are the JSON
+ * fields.
+ *
+ * @param mayFail null if no leader could tell
+ */
+record HealthView(
+    HealthReason.Severity verdict, List<HealthReason> reasons, @Nullable Tolerance mayFail) {
+  /** Asks the leader. A failure to get an answer is itself a verdict. */
+  static HealthView fetch(AshlarFileSystem fs) {
+    try {
+      HealthReport report = fs.health();
+      return new HealthView(report.verdict(), report.reasons(), report.tolerance());
+    } catch (AshlarException e) {
+      return e.code() == ErrorCode.UNSUPPORTED_VERSION
+          ? ofOlderLeader(fs)
+          : noLeader(Program.explain(e));
+    }
+  }
+
+  /** Asks the leader, unless the status already shows that none answers. */
+  static HealthView fetch(AshlarFileSystem fs, ClusterStatus status) {
+    if (status.leader().isEmpty()) {
+      return noLeader("The masters have no leader");
+    }
+    return status.answeredBy().equals(status.leader())
+        ? fetch(fs)
+        : noLeader("The leader, " + status.leader() + ", does not answer");
+  }
+
+  private static HealthView ofOlderLeader(AshlarFileSystem fs) {
+    ClusterStatus.Redundancy data;
+    try {
+      data = fs.status().redundancy();
+    } catch (AshlarException e) {
+      return noLeader(Program.explain(e));
+    }
+    long unreadable = data.lost() + data.away();
+    return of(
+        new HealthReason(
+            "HEALTH_UNSUPPORTED",
+            unreadable > 0 ? HealthReason.Severity.ERROR : HealthReason.Severity.WARN,
+            "The leader's version has no health checks; it counts %s degraded and %s unreadable chunks"
+                .formatted(data.degraded(), unreadable),
+            "Upgrade the masters"));
+  }
+
+  static HealthView noLeader(String message) {
+    return of(
+        HealthReason.error(
+            "NO_LEADER",
+            message,
+            "Check --cluster and the network, and start a majority of the masters"));
+  }
+
+  private static HealthView of(HealthReason reason) {
+    return new HealthView(reason.severity(), List.of(reason), null);
+  }
+
+  int exitCode() {
+    return switch (verdict) {
+      case OK -> 0;
+      case WARN -> 1;
+      case ERROR -> 2;
+    };
+  }
+
+  /** Returns "healthy", or the verdict and its codes. */
+  String headline() {
+    return reasons.isEmpty()
+        ? "healthy"
+        : reasons.stream()
+            .map(HealthReason::code)
+            .distinct()
+            .collect(Collectors.joining(", ", verdict + " (", ")"));
+  }
+
+  void print(PrintStream out) {
+    out.println("health      " + verdict);
+    for (HealthReason reason : reasons) {
+      out.printf(
+          "  %-5s     %s: %s%n",
+          reason.severity(), reason.code(), Terminal.harmless(reason.message()));
+      out.println("            remedy: " + Terminal.harmless(reason.remedy()));
+    }
+    if (mayFail != null) {
+      out.printf(
+          "may fail    %s, or %s, or %s; and %s%n",
+          Plural.of(mayFail.disks(), "disk"),
+          Plural.of(mayFail.hosts(), "host"),
+          Plural.of(mayFail.domains(), "domain"),
+          Plural.of(mayFail.masters(), "master"));
+    }
+  }
+}

@@ -1,0 +1,16 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.protocol.DiskName;
+
+/** Names registered disks as {@link DiskName} does. */
+public final class DiskNames {
+  private DiskNames() {}
+
+  /** Returns id, server and path, or just the id if the disk is not registered. */
+  public static String of(Topology topology, long disk) {
+    DiskRow row = topology.disks().get(disk);
+    return row == null ? DiskName.id(disk) : DiskName.of(disk, row.server(), row.path());
+  }
+}

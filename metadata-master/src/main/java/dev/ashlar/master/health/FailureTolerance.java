@@ -1,0 +1,126 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
+
+/**
+ * The further losses that all data survives.
+ *
+ * <p>The figures are never too high. They can be too low while a block is being moved (only one of
+ * its two copies counts), or when degraded groups have more chunks than the scan budget allows
+ * (their counters then stand in for the chunks).
+ */
+public final class FailureTolerance {
+  private static final int MAX_NAMED_UNITS = 10;
+
+  private final Topology topology;
+  private final LongPredicate readable;
+  private final Margin disks = new Margin(DiskName::id);
+  private final Margin hosts = new Margin(this::host);
+  private final Margin domains;
+
+  /**
+   * @param scanBudget most chunk rows to read; groups without missing blocks need none
+   */
+  public FailureTolerance(ReadTxn txn, Topology topology, ClusterView view, int scanBudget) {
+    this.topology = topology;
+    readable = disk -> view.disk(disk).health().readable();
+    domains = new Margin(topology::domain);
+    if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
+      addFutureData();
+    } else {
+      addStoredData(new ChunkCatalog(txn), scanBudget);
+    }
+  }
+
+  /** An empty cluster is judged by the groups that its first files would use. */
+  private void addFutureData() {
+    for (GroupRow group : topology.groups().values()) {
+      if (group.policy().equals(topology.cluster().policy())) {
+        add(group, BlockCopies.complete(Policies.of(group.policy())));
+      }
+    }
+  }
+
+  private void addStoredData(ChunkCatalog catalog, int scanBudget) {
+    long budget = scanBudget;
+    for (GroupRow group : topology.groups().values()) {
+      GroupCounts counts = topology.countsOf(group);
+      Policy policy = Policies.of(group.policy());
+      boolean chunksDiffer = Arrays.stream(counts.missing()).anyMatch(n -> n > 0);
+      if (chunksDiffer && counts.chunks() <= budget) {
+        budget -= counts.chunks();
+        Set<BlockCopies> distinct = new HashSet<>();
+        catalog.chunks(group.id(), 0).forEach(chunk -> distinct.add(BlockCopies.of(chunk, policy)));
+        distinct.forEach(copies -> add(group, copies));
+      } else if (counts.chunks() > 0) {
+        add(group, BlockCopies.worstCase(counts, policy));
+      }
+    }
+  }
+
+  private void add(GroupRow group, BlockCopies copies) {
+    List<Long> sources = copies.sources(group, readable);
+    disks.add(copies, sources);
+    hosts.add(copies, sources);
+    domains.add(copies, sources);
+  }
+
+  private String host(long disk) {
+    DiskRow row = topology.disks().get(disk);
+    return row == null ? "" : row.server();
+  }
+
+  /** Returns the figures, together with the given one for masters. */
+  public Tolerance figures(int masters) {
+    return new Tolerance(disks.tolerated(), hosts.tolerated(), domains.tolerated(), masters);
+  }
+
+  /** Names each host and domain that the data depends on, unless it is the cluster's only one. */
+  public List<HealthReason> reasons() {
+    List<HealthReason> reasons = new ArrayList<>();
+    if (!hosts.indispensable().isEmpty() && hasSeveral(this::host)) {
+      reasons.add(notSurvived("HOST_LOSS_NOT_SURVIVED", "server", hosts.indispensable()));
+    }
+    // A server without a domain label is its own domain: do not report it twice.
+    if (!hosts.indispensable().containsAll(domains.indispensable())
+        && hasSeveral(topology::domain)) {
+      reasons.add(notSurvived("DOMAIN_LOSS_NOT_SURVIVED", "domain", domains.indispensable()));
+    }
+    return reasons;
+  }
+
+  private boolean hasSeveral(LongFunction<String> unitOfDisk) {
+    return topology.disks().keySet().stream().map(unitOfDisk::apply).distinct().count() > 1;
+  }
+
+  private static HealthReason notSurvived(String code, String kind, SortedSet<String> units) {
+    String names = String.join(" or ", units.stream().limit(MAX_NAMED_UNITS).toList());
+    if (units.size() > MAX_NAMED_UNITS) {
+      names += " or one of " + (units.size() - MAX_NAMED_UNITS) + " others";
+    }
+    return HealthReason.warn(
+        code,
+        "The loss of %s %s would make data unreadable".formatted(kind, names),
+        ("Let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
+                + "more parity. 'ashlar risk --lose %s=%s' lists the files")
+            .formatted(kind, kind, units.first()));
+  }
+}

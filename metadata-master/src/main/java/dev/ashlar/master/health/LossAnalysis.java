@@ -1,0 +1,135 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.RiskPage;
+import dev.ashlar.protocol.message.RiskPage.Cursor;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.LongPredicate;
+
+/**
+ * Finds the data that the loss of some disks would make unreadable. Reads chunk rows only in groups
+ * whose counters do not already prove the loss harmless. Valid for one read transaction.
+ */
+public final class LossAnalysis {
+  private static final int EXAMPLE_FILES = 10;
+
+  private final ChunkCatalog catalog;
+  private final Topology topology;
+  private final LongPredicate readable;
+  private final LongPredicate recoverable;
+
+  /**
+   * The harm that a loss would do.
+   *
+   * @param files some of the affected files
+   */
+  public record Impact(long chunks, List<String> files) {
+    public boolean safe() {
+      return chunks == 0;
+    }
+
+    /** Returns the reason for refusing the loss. */
+    public String describe() {
+      return Plural.of(chunks, "chunk")
+          + " would become unreadable"
+          + (files.isEmpty() ? "" : ", in " + String.join(", ", files))
+          + (files.size() < EXAMPLE_FILES ? "" : ", ...");
+    }
+  }
+
+  /**
+   * @param topology should come from the same transaction
+   */
+  public LossAnalysis(ReadTxn txn, Topology topology, ClusterView view) {
+    catalog = new ChunkCatalog(txn);
+    this.topology = topology;
+    readable = disk -> view.disk(disk).health().readable();
+    recoverable = disk -> view.disk(disk).health() != Health.LOST;
+  }
+
+  /**
+   * Counts the chunks that depend on these disks: chunks that are readable now but not without
+   * them, and chunks that wait for silent servers and could never be recovered without them.
+   */
+  public Impact impact(Set<Long> disks) {
+    LongPredicate kept = disk -> !disks.contains(disk);
+    long chunks = 0;
+    SortedSet<String> files = new TreeSet<>();
+    for (GroupRow group : groupsAtRisk(kept, 0)) {
+      Policy policy = Policies.of(group.policy());
+      for (ChunkRow chunk : catalog.chunks(group.id(), 0)) {
+        BlockCopies copies = BlockCopies.of(chunk, policy);
+        LongPredicate usable = copies.decodable(group, readable) ? readable : recoverable;
+        if (copies.decodable(group, usable) && !copies.decodable(group, usable.and(kept))) {
+          chunks++;
+          if (files.size() < EXAMPLE_FILES) {
+            catalog
+                .files(chunk, 0, EXAMPLE_FILES - files.size())
+                .forEach(inode -> files.add(catalog.path(inode)));
+          }
+        }
+      }
+    }
+    return new Impact(chunks, List.copyOf(files));
+  }
+
+  /**
+   * Lists one page of the files that could not be read without these disks, including those that
+   * cannot be read now.
+   *
+   * @param maxChunks most chunks to examine
+   * @param maxFiles most file references to follow
+   */
+  public RiskPage unreadable(Set<Long> disks, Cursor from, int maxChunks, int maxFiles) {
+    LongPredicate kept = disk -> !disks.contains(disk);
+    Set<RiskPage.File> files = new LinkedHashSet<>();
+    long affected = 0;
+    int chunksLeft = maxChunks;
+    int filesLeft = maxFiles;
+    for (GroupRow group : groupsAtRisk(kept, from.group())) {
+      Policy policy = Policies.of(group.policy());
+      for (ChunkRow chunk :
+          catalog.chunks(group.id(), group.id() == from.group() ? from.chunk() : 0)) {
+        if (chunksLeft-- == 0) {
+          return new RiskPage(
+              List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), 0));
+        }
+        BlockCopies copies = BlockCopies.of(chunk, policy);
+        if (copies.decodable(group, readable.and(kept))) {
+          continue;
+        }
+        boolean already = !copies.decodable(group, readable);
+        long firstInode = chunk.chunk() == from.chunk() ? from.inode() : 0;
+        for (long inode : catalog.files(chunk, firstInode, filesLeft + 1)) {
+          if (filesLeft-- == 0) {
+            return new RiskPage(
+                List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), inode));
+          }
+          files.add(new RiskPage.File(catalog.path(inode), already));
+        }
+        affected++;
+      }
+    }
+    return new RiskPage(List.copyOf(files), affected, null);
+  }
+
+  private List<GroupRow> groupsAtRisk(LongPredicate kept, long firstGroup) {
+    return topology.groups().tailMap(firstGroup).values().stream()
+        .filter(group ->
+            !BlockCopies.worstCase(topology.countsOf(group), Policies.of(group.policy()))
+                .decodable(group, readable.and(kept)))
+        .toList();
+  }
+}

@@ -1,0 +1,228 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ClusterStatus.Disk;
+import dev.ashlar.protocol.message.ClusterStatus.Master;
+import dev.ashlar.protocol.message.ClusterStatus.Server;
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** Derives health reasons from the state of masters, servers, disks and chunks. */
+public final class StatusChecks {
+  private static final int NEARLY_FULL_PERCENT = 90;
+  private static final int EXAMPLE_FILES = 3;
+  private static final String ADD_CAPACITY = "Add disks or delete files";
+
+  private final ClusterStatus status;
+  private final ClusterView view;
+  private final List<HealthReason> reasons = new ArrayList<>();
+
+  private StatusChecks(ClusterStatus status, ClusterView view) {
+    this.status = status;
+    this.view = view;
+  }
+
+  /** Checks the leader's status. */
+  public static List<HealthReason> reasons(ClusterStatus status, ClusterView view) {
+    StatusChecks checks = new StatusChecks(status, view);
+    checks.checkData();
+    checks.checkWrites();
+    status.masters().forEach(checks::checkMaster);
+    status.servers().forEach(checks::checkServer);
+    checks.checkDisks();
+    return checks.reasons;
+  }
+
+  /** Returns how many more masters may fail without loss of the majority. */
+  public static int spareMasters(ClusterStatus status) {
+    long reachable = status.masters().stream().filter(Master::reachable).count();
+    return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
+  }
+
+  private void checkData() {
+    ClusterStatus.Redundancy data = status.redundancy();
+    if (data.lost() > 0) {
+      String examples = String.join(", ", data.lostFiles().stream().limit(EXAMPLE_FILES).toList());
+      error(
+          "DATA_LOST",
+          "Too few blocks are left to decode "
+              + Plural.of(data.lost(), "chunk")
+              + (examples.isEmpty() ? "" : ", for example in " + examples),
+          "Reattach failed or missing disks if possible. Otherwise restore or delete the files "
+              + "that 'ashlar fsck' lists");
+    }
+    if (data.away() > 0) {
+      error(
+          "DATA_UNAVAILABLE",
+          Plural.of(data.away(), "chunk") + " cannot be read until servers or disks return",
+          "Bring the missing servers back, and do not erase their disks");
+    }
+    // Missing blocks are counted at once, their chunks only after the next scan.
+    if (data.degraded() > 0 || data.missingBlocks() > 0 && data.lost() + data.away() == 0) {
+      warn(
+          "DATA_DEGRADED",
+          "Redundancy is reduced: "
+              + Plural.of(data.missingBlocks(), "block")
+              + " missing"
+              + (data.critical() == 0
+                  ? ""
+                  : ", " + Plural.of(data.critical(), "chunk") + " without any redundancy"),
+          "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress");
+    }
+  }
+
+  private void checkWrites() {
+    if (status.servers().isEmpty()) {
+      error(
+          "NO_SERVERS",
+          "No chunk server has joined the cluster",
+          "Start 'ashlar chunk-server' with --masters set to the addresses of these masters");
+      return;
+    }
+    Policy policy = Policies.of(status.policy());
+    if (canWrite(policy, disk -> view.disk(disk).writable())) {
+      return;
+    }
+    LongPredicate inService = disk -> view.disk(disk).health().readable();
+    if (canWrite(policy, inService)) {
+      error(
+          "CLUSTER_FULL",
+          "Writes fail: too few disks have free space for policy " + policy,
+          ADD_CAPACITY);
+    } else {
+      error(
+          "TOO_FEW_DISKS",
+          "Writes fail: policy %s needs %s, but the cluster has %s in service"
+              .formatted(policy, Plural.of(policy.width(), "disk"), count(inService)),
+          "Start the missing servers or add disks");
+    }
+  }
+
+  /** Whether these disks suffice for a new placement group, or for a write to an existing one. */
+  private boolean canWrite(Policy policy, LongPredicate usable) {
+    return count(usable) >= policy.width()
+        || status.groups().stream()
+            .filter(group -> group.policy().equals(status.policy()))
+            .anyMatch(group -> usableBlocks(group, usable) >= policy.minimumBlocks());
+  }
+
+  private static long usableBlocks(ClusterStatus.Group group, LongPredicate usable) {
+    return IntStream.range(0, group.disks().length)
+        .filter(i ->
+            usable.test(group.disks()[i])
+                || group.replacements()[i] != 0 && usable.test(group.replacements()[i]))
+        .count();
+  }
+
+  private long count(LongPredicate usable) {
+    return status.disks().stream().mapToLong(Disk::id).filter(usable).count();
+  }
+
+  private void checkMaster(Master master) {
+    if (!master.reachable()) {
+      warn(
+          "MASTER_DOWN",
+          "Master %s (%s) does not answer the leader"
+              .formatted(master.name(), master.raftAddress()),
+          "Start it, or run 'ashlar masters replace' if its directory is lost");
+    }
+  }
+
+  private void checkServer(Server server) {
+    if (server.state().equals("suspect") || server.state().equals("down")) {
+      warn(
+          "SERVER_DOWN",
+          "Server %s (%s) has sent no heartbeat for %s s"
+              .formatted(server.name(), server.address(), server.silentMs() / 1000),
+          "Start it and check its network. If it is gone for good, run 'ashlar server remove %s'"
+              .formatted(server.name()));
+    } else if (server.disks() == 0) {
+      warn(
+          "SERVER_WITHOUT_DISKS",
+          "Server %s has no disk in service".formatted(server.name()),
+          "Check its log and its --disk settings");
+    }
+  }
+
+  /**
+   * The disks of a server that is not up are covered by the server's reason, unless they failed.
+   */
+  private void checkDisks() {
+    Set<String> serversUp =
+        status.servers().stream()
+            .filter(server -> server.state().equals("up"))
+            .map(Server::name)
+            .collect(Collectors.toSet());
+    for (Disk disk : status.disks()) {
+      if (disk.state().equals("failed")) {
+        checkFailedDisk(disk);
+      } else if (serversUp.contains(disk.server())) {
+        checkAttachedDisk(disk);
+      }
+    }
+  }
+
+  private void checkFailedDisk(Disk disk) {
+    boolean replaced =
+        status.disks().stream()
+            .anyMatch(other ->
+                other.server().equals(disk.server())
+                    && other.path().equals(disk.path())
+                    && !other.state().equals("failed"));
+    if (!replaced) {
+      warn(
+          "DISK_FAILED",
+          name(disk) + " failed" + cause(disk),
+          "Replace it and restart %s, or run 'ashlar disk remove %s' after the rebuild"
+              .formatted(disk.server(), DiskName.id(disk.id())));
+    }
+  }
+
+  private void checkAttachedDisk(Disk disk) {
+    if (!view.disk(disk.id()).health().readable()) {
+      warn(
+          "DISK_UNAVAILABLE",
+          name(disk) + " is not in service" + cause(disk),
+          "Wait if it is still opening; otherwise check the log of " + disk.server());
+    } else if (isFull(disk)) {
+      warn("DISK_FULL", name(disk) + " is full", ADD_CAPACITY);
+    } else if (disk.usedBytes()
+        > (disk.usedBytes() + disk.freeBytes()) / 100 * NEARLY_FULL_PERCENT) {
+      warn(
+          "DISK_NEARLY_FULL",
+          name(disk) + " is over " + NEARLY_FULL_PERCENT + "% full",
+          ADD_CAPACITY);
+    }
+  }
+
+  static boolean isFull(Disk disk) {
+    return disk.state().equals("full") || disk.freeBytes() < Placement.MIN_FREE_BYTES;
+  }
+
+  static String name(Disk disk) {
+    return "Disk " + DiskName.of(disk.id(), disk.server(), disk.path());
+  }
+
+  static String cause(Disk disk) {
+    return disk.error().isEmpty() ? "" : ": " + disk.error();
+  }
+
+  private void warn(String code, String message, String remedy) {
+    reasons.add(HealthReason.warn(code, message, remedy));
+  }
+
+  private void error(String code, String message, String remedy) {
+    reasons.add(HealthReason.error(code, message, remedy));
+  }
+}

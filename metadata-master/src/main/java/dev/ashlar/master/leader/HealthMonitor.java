@@ -1,0 +1,155 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.health.ClusterEventLog;
+import dev.ashlar.master.health.FailureTolerance;
+import dev.ashlar.master.health.HealthCheck;
+import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.health.StatusChecks;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.RiskPage;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers health and risk requests during one leader's term, and logs changes in the cluster.
+ * {@link #run} belongs to the duty thread; the rest is thread-safe.
+ */
+public final class HealthMonitor {
+  private static final Logger LOG = LoggerFactory.getLogger(HealthMonitor.class);
+  private static final int MAX_REASONS_PER_CODE = 20;
+  private static final int SCAN_BUDGET = 100_000;
+
+  /** Keeps a page of the longest paths within the limit of a message. */
+  private static final int RISK_FILES_PER_PAGE = 500;
+
+  private static final long LOG_INTERVAL_NS = 10_000_000_000L;
+
+  /** How long a new leader waits for the first heartbeats before it answers without them. */
+  private static final long WARM_UP_NS = 5_000_000_000L;
+
+  private final Metadata metadata;
+  private final Liveness liveness;
+  private final Supplier<ClusterStatus> status;
+  private final long suspectAfterMs;
+  private final long beganNs;
+  private final ClusterEventLog events;
+  private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
+  private long loggedNs;
+  private boolean heardAll;
+  private volatile boolean warm;
+
+  HealthMonitor(
+      Metadata metadata, Liveness liveness, Timing timing, Supplier<ClusterStatus> status) {
+    this.metadata = metadata;
+    this.liveness = liveness;
+    this.status = status;
+    suspectAfterMs = timing.suspectAfter().toMillis();
+    beganNs = metadata.world().nanoTime();
+    loggedNs = beganNs;
+    events =
+        new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
+    checks.add(_ -> liveness.healthReasons());
+  }
+
+  /** Adds a source of reasons to every later report. */
+  void register(HealthCheck check) {
+    checks.add(check);
+  }
+
+  /** Logs the changes since the last run. Runs before the other duties. */
+  void run(Topology topology) {
+    // A server that a new leader has not heard yet is suspect, but has not left.
+    List<ClusterStatus.Server> known =
+        Status.servers(topology, liveness).stream()
+            .filter(
+                server -> !server.state().equals("suspect") || server.silentMs() >= suspectAfterMs)
+            .toList();
+    warm = heardAll; // one run later, when healing has counted with those heartbeats
+    heardAll |= known.size() == topology.servers().size();
+    events.observe(topology, known, Status.disks(topology, liveness));
+    long now = metadata.world().nanoTime();
+    if (now - loggedNs >= LOG_INTERVAL_NS) {
+      loggedNs = now;
+      events.observeHealth(evaluate());
+    }
+  }
+
+  /**
+   * Returns the current health.
+   *
+   * @throws AshlarException RETRY in the first seconds of a term
+   */
+  public HealthReport report() throws AshlarException {
+    requireWarm();
+    return evaluate();
+  }
+
+  /** Returns one page of the files that the loss of some disks would leave unreadable. */
+  public RiskPage risk(MasterRequest.GetRisk request) throws AshlarException {
+    requireWarm();
+    Set<Long> disks = Arrays.stream(request.disks()).boxed().collect(Collectors.toSet());
+    ClusterView view = liveness.snapshot();
+    return metadata.read(txn ->
+        new LossAnalysis(txn, Topology.load(txn), view)
+            .unreadable(disks, request.from(), SCAN_BUDGET, RISK_FILES_PER_PAGE));
+  }
+
+  private void requireWarm() throws AshlarException {
+    if (!warm && metadata.world().nanoTime() - beganNs < WARM_UP_NS) {
+      throw new AshlarException(ErrorCode.RETRY, "The new leader is waiting for heartbeats");
+    }
+  }
+
+  private HealthReport evaluate() {
+    ClusterStatus current = status.get();
+    ClusterView view = liveness.snapshot();
+    FailureTolerance tolerance =
+        metadata.read(txn -> new FailureTolerance(txn, Topology.load(txn), view, SCAN_BUDGET));
+    List<HealthReason> reasons = new ArrayList<>();
+    Topology topology = metadata.topology();
+    checks.forEach(check -> reasons.addAll(check.reasons(topology)));
+    reasons.addAll(StatusChecks.reasons(current, view));
+    reasons.addAll(tolerance.reasons());
+    return new HealthReport(
+        condense(reasons), tolerance.figures(StatusChecks.spareMasters(current)));
+  }
+
+  /** Puts errors first, and replaces the excess reasons of a code by their count. */
+  static List<HealthReason> condense(List<HealthReason> reasons) {
+    Map<String, List<HealthReason>> byCode =
+        reasons.stream()
+            .sorted(Comparator.comparing(HealthReason::severity).reversed())
+            .collect(
+                Collectors.groupingBy(HealthReason::code, LinkedHashMap::new, Collectors.toList()));
+    List<HealthReason> shown = new ArrayList<>();
+    byCode.forEach((code, same) -> {
+      same.stream().limit(MAX_REASONS_PER_CODE).forEach(shown::add);
+      if (same.size() > MAX_REASONS_PER_CODE) {
+        shown.add(
+            new HealthReason(
+                code,
+                same.get(MAX_REASONS_PER_CODE).severity(),
+                (same.size() - MAX_REASONS_PER_CODE) + " more of this kind",
+                "See the tables of 'ashlar status'"));
+      }
+    });
+    return shown;
+  }
+}
