@@ -35,7 +35,7 @@ public final class HealthCommand implements CliCommand {
     return """
     Exits with 0 for OK, 1 for WARN (the cluster needs attention) and 2 for ERROR (data cannot be
     read or written, or no leader answers). Each reason has a stable code for scripts.
-    "may fail" is the number of disks, or hosts (chunk servers), or failure domains that may still
+    "may fail" is the number of disks, or hosts, or failure domains that may still
     fail at once, whichever they are, with all data readable.
     """;
   }

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.function.LongFunction;
@@ -35,14 +36,24 @@ public final class FailureTolerance {
   private final Margin disks = new Margin(DiskName::id);
   private final Margin hosts = new Margin(this::host);
   private final Margin domains;
+  private final Margin machines;
+  private final boolean severalMachines;
 
   /**
+   * @param machineOfServer the machine that each server reported, if it did
    * @param scanBudget most chunk rows to read; groups without missing blocks need none
    */
-  public FailureTolerance(ReadTxn txn, Topology topology, ClusterView view, int scanBudget) {
+  public FailureTolerance(
+      ReadTxn txn,
+      Topology topology,
+      ClusterView view,
+      Map<String, String> machineOfServer,
+      int scanBudget) {
     this.topology = topology;
     readable = disk -> view.disk(disk).health().readable();
     domains = new Margin(topology::domain);
+    machines = new Margin(disk -> machineOfServer.getOrDefault(host(disk), host(disk)));
+    severalMachines = Set.copyOf(machineOfServer.values()).size() > 1;
     if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
       addFutureData();
     } else {
@@ -81,6 +92,7 @@ public final class FailureTolerance {
     disks.add(copies, sources);
     hosts.add(copies, sources);
     domains.add(copies, sources);
+    machines.add(copies, sources);
   }
 
   private String host(long disk) {
@@ -88,9 +100,13 @@ public final class FailureTolerance {
     return row == null ? "" : row.server();
   }
 
-  /** Returns the figures, together with the given one for masters. */
+  /**
+   * Returns the figures, together with the given one for masters. Servers that share a machine
+   * count as one host, except in a trial cluster that runs entirely on one machine.
+   */
   public Tolerance figures(int masters) {
-    return new Tolerance(disks.tolerated(), hosts.tolerated(), domains.tolerated(), masters);
+    Margin units = severalMachines ? machines : hosts;
+    return new Tolerance(disks.tolerated(), units.tolerated(), domains.tolerated(), masters);
   }
 
   /** Names each host and domain that the data depends on, unless it is the cluster's only one. */
@@ -98,6 +114,13 @@ public final class FailureTolerance {
     List<HealthReason> reasons = new ArrayList<>();
     if (!hosts.indispensable().isEmpty() && hasSeveral(this::host)) {
       reasons.add(notSurvived("HOST_LOSS_NOT_SURVIVED", "server", hosts.indispensable()));
+    } else if (severalMachines && !machines.indispensable().isEmpty()) {
+      reasons.add(
+          HealthReason.warn(
+              "HOST_LOSS_NOT_SURVIVED",
+              "The loss of machine %s, which runs several servers, would make data unreadable"
+                  .formatted(machines.indispensable().first()),
+              "Give the servers of each machine the same --domain"));
     }
     // A server without a domain label is its own domain: do not report it twice.
     if (!hosts.indispensable().containsAll(domains.indispensable())

@@ -36,7 +36,11 @@ final class Margin {
     }
     tolerated = Math.min(tolerated, units);
     if (spare >= 0 && chunk.policy().m() > 0) {
-      blocks.keySet().stream().filter(unit -> blocks.get(unit) > spare).forEach(indispensable::add);
+      blocks.forEach((unit, count) -> {
+        if (count > spare) {
+          indispensable.add(unit);
+        }
+      });
     }
   }
 

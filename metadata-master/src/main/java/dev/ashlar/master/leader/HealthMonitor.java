@@ -121,7 +121,8 @@ public final class HealthMonitor {
     ClusterStatus current = status.get();
     ClusterView view = liveness.snapshot();
     FailureTolerance tolerance =
-        metadata.read(txn -> new FailureTolerance(txn, Topology.load(txn), view, SCAN_BUDGET));
+        metadata.read(txn ->
+            new FailureTolerance(txn, Topology.load(txn), view, liveness.machines(), SCAN_BUDGET));
     List<HealthReason> reasons = new ArrayList<>();
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));

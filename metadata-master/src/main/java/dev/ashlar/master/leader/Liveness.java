@@ -84,6 +84,7 @@ final class Liveness implements ClusterView {
     long beatNs;
 
     String address = "";
+    String machine = "";
     int freeSlots;
 
     /** Address of another process that last claimed this name, and when it did. */
@@ -217,6 +218,7 @@ final class Liveness implements ClusterView {
     s.heardNs = now;
     s.beatNs = now;
     s.address = h.address();
+    s.machine = h.host();
     s.freeSlots = Math.max(0, h.freeSlots());
     reachability.heard(h.server(), h.address(), returned || restarted, now);
     List<LogCommand> commands = new ArrayList<>();
@@ -442,6 +444,13 @@ final class Liveness implements ClusterView {
   synchronized List<Probe> probes(String server, List<Probe.Result> results) {
     results.forEach(result -> reachability.probed(server, result));
     return reachability.due(server, clock.getAsLong());
+  }
+
+  /** Returns the machine of each server that has reported one. */
+  synchronized Map<String, String> machines() {
+    return servers.entrySet().stream()
+        .filter(entry -> !entry.getValue().machine.isEmpty())
+        .collect(Collectors.toMap(Map.Entry::getKey, entry -> entry.getValue().machine));
   }
 
   /** Describes unreachable servers, cloned disks, and server names that are used twice. */

@@ -14,7 +14,7 @@ public record HealthReport(List<HealthReason> reasons, Tolerance tolerance) {
    * How many more units may fail at once, whichever they are, with all data still readable. The
    * figures for disks, hosts and domains are alternatives; they do not add up.
    *
-   * @param hosts chunk servers
+   * @param hosts machines; chunk servers if the whole cluster runs on one machine
    * @param masters masters that may fail without loss of the majority
    */
   public record Tolerance(int disks, int hosts, int domains, int masters) {}
