@@ -40,6 +40,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.stream.Stream;
@@ -93,7 +94,7 @@ public final class AshlarFileSystem implements AutoCloseable {
         new MasterClient(
             world,
             toMasters,
-            new MasterRing(config.candidates()),
+            new MasterRing(config.masters(), config.candidates()),
             config.masterDeadline(),
             config.masterTry(),
             host);
@@ -401,6 +402,11 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   // The cluster.
+
+  /** Why no master has served this client's requests for at least this long; empty if one has. */
+  public Optional<String> outage(Duration atLeast) {
+    return masters.outage(atLeast);
+  }
 
   public MasterReply.Space statfs() throws AshlarException {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);

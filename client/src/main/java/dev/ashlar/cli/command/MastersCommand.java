@@ -49,11 +49,13 @@ public final class MastersCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    add NAME RAFT-ADDRESS CLIENT-ADDRESS        a further master, which runs already with --join
-    remove NAME                                 a master that is not wanted any more
-    replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS a master that lost its directory, by one under a new name that runs already with --join
-    transfer NAME                               makes this master the leader
-    snapshot                                    the leader writes a snapshot now and drops the log before it
+    add NAME RAFT-ADDRESS CLIENT-ADDRESS        add a master that is already running with --join
+    remove NAME                                 remove a master permanently
+    replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS replace a lost master with a new one that is running with --join
+    transfer NAME                               make this master the leader
+    snapshot                                    write a Raft snapshot, so that old log files can be deleted
+    The snapshot is taken by the first master in --cluster that answers, whether or not it is the leader.
+    It is not a backup: use 'ashlar metadata backup' for that.
     'bin/ashlar status' shows the names.
     """;
   }

@@ -22,9 +22,11 @@ public final class Connection implements AutoCloseable {
 
   private final AshlarFileSystem fs;
   private final Thread stopHook;
+  private final OutageNotice notice;
 
-  private Connection(AshlarFileSystem fs) {
-    this.fs = fs;
+  private Connection(ClientConfig config, Invocation in) throws IOException {
+    fs = AshlarFileSystem.connect(config);
+    notice = new OutageNotice(fs, config, in.terminal().err());
     stopHook = Thread.ofPlatform().name("close-session").unstarted(fs::close);
     Runtime.getRuntime().addShutdownHook(stopHook);
   }
@@ -42,7 +44,7 @@ public final class Connection implements AutoCloseable {
   }
 
   public static Connection open(Invocation in) throws UsageException, IOException {
-    return new Connection(AshlarFileSystem.connect(config(in)));
+    return new Connection(config(in), in);
   }
 
   /**
@@ -50,7 +52,7 @@ public final class Connection implements AutoCloseable {
    */
   public static Connection open(Invocation in, Duration patience)
       throws UsageException, IOException {
-    return new Connection(AshlarFileSystem.connect(config(in).withMasterDeadline(patience)));
+    return new Connection(config(in).withMasterDeadline(patience), in);
   }
 
   /** What the arguments and the environment say about the cluster. */
@@ -86,6 +88,7 @@ public final class Connection implements AutoCloseable {
 
   @Override
   public void close() {
+    notice.close();
     try {
       Runtime.getRuntime().removeShutdownHook(stopHook);
     } catch (IllegalStateException e) {

@@ -3,12 +3,14 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,6 +30,7 @@ public final class MasterClient implements AutoCloseable {
   private final World world;
   private final Transport transport;
   private final MasterRing ring;
+  private final OutageTracker outages;
   private final Duration deadline;
   private final Duration tryTimeout;
   private final String host;
@@ -54,6 +57,7 @@ public final class MasterClient implements AutoCloseable {
     this.clientId = newId(world);
     this.transport = transport;
     this.ring = ring;
+    this.outages = new OutageTracker(world);
     this.deadline = deadline;
     this.tryTimeout = tryTimeout;
     this.host = host;
@@ -74,6 +78,11 @@ public final class MasterClient implements AutoCloseable {
   /** A master said that the one at {@code address} leads: it is asked next. */
   public void leads(String address) {
     ring.hint("", address);
+  }
+
+  /** Why no master has served a request for at least this long; empty if one has. */
+  public Optional<String> outage(Duration atLeast) {
+    return outages.lasting(atLeast);
   }
 
   /** Asks the leader. {@code expected} is the type of the answer. */
@@ -244,6 +253,9 @@ public final class MasterClient implements AutoCloseable {
 
     private int failuresInARow;
 
+    /** The latest failure at an address that is not a guess. */
+    private @Nullable AshlarException lastFailure;
+
     /** A master may have carried the command out, and none has said whether. */
     private boolean open;
 
@@ -265,17 +277,47 @@ public final class MasterClient implements AutoCloseable {
           throw open ? tooLate(over) : over;
         }
         String master = ring.current();
+        if (ring.isGuess(master) && !confirm(master)) {
+          continue;
+        }
+        if (!(request instanceof MasterRequest.Administer)) {
+          outages.sending(master);
+        }
         // What an administrator asks for may take minutes, and would be begun anew by the next.
         Duration timeout =
             request instanceof MasterRequest.Administer ? left() : shorter(tryTimeout, left());
         try (RpcReply reply = transport.call(world, master, request, timeout)) {
+          outages.answered();
           return reply.message();
         } catch (AshlarException e) {
           open |=
               request instanceof MasterRequest.Submit
                   && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
+          lastFailure = e;
+          switch (e.code()) {
+            case NOT_LEADER -> outages.failed("the masters have no leader");
+            case UNAVAILABLE, TIMEOUT -> outages.failed(String.valueOf(e.getMessage()));
+            default -> outages.answered();
+          }
           pause(master, e);
         }
+      }
+    }
+
+    /**
+     * Asks a guessed address only for its status. If it is not confirmed, moves to the next one.
+     */
+    private boolean confirm(String guess) throws AshlarException {
+      MasterRequest ask = new MasterRequest.GetStatus();
+      try (RpcReply reply = transport.call(world, guess, ask, shorter(tryTimeout, left()))) {
+        ClusterStatus status = expect(reply.message(), MasterReply.StatusReply.class, ask).status();
+        ring.confirm(
+            guess, status.masters().stream().map(ClusterStatus.Master::clientAddress).toList());
+        return true;
+      } catch (AshlarException e) {
+        AshlarException cause = lastFailure == null ? e : lastFailure;
+        backOff(next(guess), cause);
+        return false;
       }
     }
 
@@ -307,6 +349,10 @@ public final class MasterClient implements AutoCloseable {
               throw e;
             }
           };
+      backOff(wait, e);
+    }
+
+    private void backOff(boolean wait, AshlarException e) throws AshlarException {
       if (Thread.currentThread().isInterrupted()) {
         throw open ? tooLate(e) : e;
       }

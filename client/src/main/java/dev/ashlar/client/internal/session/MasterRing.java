@@ -1,7 +1,13 @@
 package dev.ashlar.client.internal.session;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Which master to ask next: the one that led last, or where it pointed to, or else each in turn.
@@ -12,6 +18,10 @@ public final class MasterRing {
   private static final int MAX_MASTERS = 64;
 
   private final List<String> masters;
+
+  /** Neighbouring ports, until they prove to belong to the cluster of the first address. */
+  private final Set<String> guesses = new HashSet<>();
+
   private int current;
 
   /** Whose turn it was when nobody was named. */
@@ -19,6 +29,45 @@ public final class MasterRing {
 
   public MasterRing(List<String> masters) {
     this.masters = new ArrayList<>(masters);
+  }
+
+  /** With candidates beyond the given addresses, which may belong to another cluster. */
+  public MasterRing(List<String> given, List<String> candidates) {
+    this(candidates);
+    candidates.stream().filter(c -> !given.contains(c)).forEach(guesses::add);
+  }
+
+  synchronized boolean isGuess(String address) {
+    return guesses.contains(address);
+  }
+
+  /** Trusts a guessed address if its cluster lists the given address among its masters. */
+  void confirm(String guess, List<String> itsMasters) throws AshlarException {
+    String given = all().getFirst();
+    if (itsMasters.stream().noneMatch(master -> sameEndpoint(given, master))) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "the master at " + guess + " belongs to a cluster that does not include " + given);
+    }
+    synchronized (this) {
+      guesses.remove(guess);
+    }
+  }
+
+  private static boolean sameEndpoint(String given, String listed) {
+    String port = given.substring(given.lastIndexOf(':'));
+    if (!listed.endsWith(port)) {
+      return false;
+    }
+    try {
+      return host(given).equals(host(listed));
+    } catch (UnknownHostException e) {
+      return false;
+    }
+  }
+
+  private static InetAddress host(String address) throws UnknownHostException {
+    return InetAddress.getByName(address.substring(0, address.lastIndexOf(':')));
   }
 
   synchronized String current() {
@@ -30,7 +79,7 @@ public final class MasterRing {
   }
 
   synchronized List<String> all() {
-    return List.copyOf(masters);
+    return masters.stream().filter(m -> !guesses.contains(m)).toList();
   }
 
   /**
@@ -57,6 +106,7 @@ public final class MasterRing {
       masters.add(leader);
       at = masters.size() - 1;
     }
+    guesses.remove(leader);
     current = at;
     return true;
   }

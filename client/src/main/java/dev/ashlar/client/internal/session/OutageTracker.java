@@ -1,0 +1,44 @@
+package dev.ashlar.client.internal.session;
+
+import dev.ashlar.protocol.World;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/** Tracks for how long the masters have not served this client. Thread-safe. */
+final class OutageTracker {
+  private record Outage(long sinceNs, String reason) {}
+
+  private final World world;
+  private final AtomicReference<@Nullable Outage> outage = new AtomicReference<>();
+  private volatile boolean everAnswered;
+
+  OutageTracker(World world) {
+    this.world = world;
+  }
+
+  /** Before the first answer silence counts too, because a dead host refuses no connection. */
+  void sending(String master) {
+    if (!everAnswered) {
+      outage.compareAndSet(null, new Outage(world.nanoTime(), "no answer from " + master + " yet"));
+    }
+  }
+
+  void failed(String reason) {
+    long now = world.nanoTime();
+    outage.updateAndGet(old -> new Outage(old == null ? now : old.sinceNs, reason));
+  }
+
+  void answered() {
+    everAnswered = true;
+    outage.set(null);
+  }
+
+  Optional<String> lasting(Duration atLeast) {
+    Outage current = outage.get();
+    return current != null && world.nanoTime() - current.sinceNs >= atLeast.toNanos()
+        ? Optional.of(current.reason)
+        : Optional.empty();
+  }
+}
