@@ -3,7 +3,6 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Policies;
-import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.ReadTxn;
@@ -34,7 +33,7 @@ public final class FailureTolerance {
   private final Topology topology;
   private final LongPredicate readable;
   private final Margin disks = new Margin(DiskName::id);
-  private final Margin hosts = new Margin(this::host);
+  private final Margin hosts;
   private final Margin domains;
   private final Margin machines;
   private final boolean severalMachines;
@@ -51,8 +50,10 @@ public final class FailureTolerance {
       int scanBudget) {
     this.topology = topology;
     readable = disk -> view.disk(disk).health().readable();
+    hosts = new Margin(topology::host);
     domains = new Margin(topology::domain);
-    machines = new Margin(disk -> machineOfServer.getOrDefault(host(disk), host(disk)));
+    machines =
+        new Margin(disk -> machineOfServer.getOrDefault(topology.host(disk), topology.host(disk)));
     severalMachines = Set.copyOf(machineOfServer.values()).size() > 1;
     if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
       addFutureData();
@@ -95,11 +96,6 @@ public final class FailureTolerance {
     machines.add(copies, sources);
   }
 
-  private String host(long disk) {
-    DiskRow row = topology.disks().get(disk);
-    return row == null ? "" : row.server();
-  }
-
   /**
    * Returns the figures, together with the given one for masters. Servers that share a machine
    * count as one host, except in a trial cluster that runs entirely on one machine.
@@ -112,7 +108,7 @@ public final class FailureTolerance {
   /** Names each host and domain that the data depends on, unless it is the cluster's only one. */
   public List<HealthReason> reasons() {
     List<HealthReason> reasons = new ArrayList<>();
-    if (!hosts.indispensable().isEmpty() && hasSeveral(this::host)) {
+    if (!hosts.indispensable().isEmpty() && hasSeveral(topology::host)) {
       reasons.add(notSurvived("HOST_LOSS_NOT_SURVIVED", "server", hosts.indispensable()));
     } else if (severalMachines && !machines.indispensable().isEmpty()) {
       reasons.add(

@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.FileSystemReport;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -409,13 +410,21 @@ final class Liveness implements ClusterView {
     Server s = servers.get(server);
     ServerRow registered = topology.servers().get(server);
     String address = s != null ? s.address : registered != null ? registered.address() : "";
-    long capacity =
-        known != null ? known.report.capacityBytes() : row != null ? row.capacityBytes() : 0;
+    Health health =
+        topology.lifecycle().excluded(disk) ? Health.LOST : health(known, row, server, now);
+    if (known == null) {
+      return new DiskView(health, address, row == null ? 0 : row.capacityBytes(), 0, 0, 0, 0);
+    }
+    DiskReport report = known.report;
+    FileSystemReport shared = report.fileSystem();
     return new DiskView(
-        health(known, row, server, now),
+        health,
         address,
-        capacity,
-        known == null ? 0 : known.report.freeBytes());
+        report.capacityBytes(),
+        report.freeBytes(),
+        report.usedBytes(),
+        shared == null ? 0 : shared.id(),
+        shared == null ? report.freeBytes() : shared.freeBytes());
   }
 
   private Health health(@Nullable Disk known, @Nullable DiskRow row, String server, long now) {
