@@ -18,12 +18,16 @@ import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import dev.ashlar.protocol.message.Probe;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
 
 /** Who is alive, with a clock moved by hand. */
@@ -33,6 +37,7 @@ final class LivenessTest {
 
   private final MemoryStore store = new MemoryStore();
   private final MetadataState state = new MetadataState();
+  private final Map<FakeServer, List<Probe.Result>> results = new HashMap<>();
   private long now = 1_000_000_000_000L;
   private Liveness liveness = new Liveness(TIMING, topology(), () -> now);
   private final FakeServer s1 = new FakeServer("s1", 101);
@@ -239,6 +244,7 @@ final class LivenessTest {
     AshlarException e =
         assertThrows(AshlarException.class, () -> liveness.heard(second.heartbeat()));
     assertTrue(String.valueOf(e.getMessage()).contains("elsewhere:1"), e.getMessage());
+    assertEquals(List.of("SERVER_NAME_CONFLICT"), codes());
     assertEquals(List.of(), beat(s1));
     seconds(10);
     beat(second);
@@ -307,6 +313,93 @@ final class LivenessTest {
     beat(s1);
     assertThrows(AshlarException.class, () -> liveness.heard(before));
     assertEquals(Health.LOST, health(s1));
+  }
+
+  /** Lets the servers send heartbeats and make the ordered probes, once a second. */
+  private void run(int seconds, BiPredicate<String, String> reaches, FakeServer... servers) {
+    for (int i = 0; i < seconds; i++) {
+      seconds(1);
+      for (FakeServer server : servers) {
+        String name = server.heartbeat().server();
+        beat(server);
+        List<Probe> probes = liveness.probes(name, results.getOrDefault(server, List.of()));
+        results.put(
+            server,
+            probes.stream()
+                .map(p -> new Probe.Result(p, reaches.test(name, p.address()) ? "" : "refused"))
+                .toList());
+      }
+    }
+  }
+
+  private void run(int seconds, FakeServer... servers) {
+    run(seconds, (_, _) -> true, servers);
+  }
+
+  private List<String> codes() {
+    return liveness.healthReasons().stream().map(HealthReason::code).toList();
+  }
+
+  @Test
+  void unreachableServerIsSuspectThenDownUntilAProbeSucceeds() {
+    run(5, (_, to) -> !to.equals("s1:1"), s1, s2);
+    assertEquals(Health.SUSPECT, health(s1));
+    assertEquals(Health.UP, health(s2));
+    assertEquals(List.of("SERVER_UNREACHABLE"), codes());
+    s1.boot++;
+    run(60, (_, to) -> !to.equals("s1:1"), s1, s2);
+    assertEquals(Health.DOWN, health(s1), "a restart at the same address changes nothing");
+    run(2, s1, s2);
+    assertEquals(Health.UP, health(s1));
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void oneFailingWitnessTakesNobodyOutOfService() {
+    run(30, (from, _) -> !from.equals("s3"), s1, s2, new FakeServer("s3", 103));
+    assertEquals(Health.UP, health(s1));
+    assertEquals(List.of("SERVER_PARTLY_REACHABLE", "SERVER_PARTLY_REACHABLE"), codes());
+  }
+
+  @Test
+  void loneServerThatCannotReachItselfStaysInService() {
+    run(30, (_, _) -> false, s1);
+    assertEquals(Health.UP, health(s1));
+    assertEquals(List.of("SERVER_PARTLY_REACHABLE"), codes());
+  }
+
+  @Test
+  void pausedServerIsNotCalledUnreachable() {
+    run(9, s1, s2);
+    run(8, (_, _) -> false, s2);
+    beat(s1);
+    assertEquals(Health.UP, health(s1));
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void cloneTakesOverNeitherAfterAnElectionNorDuringAReboot() {
+    register(s1);
+    FakeServer clone = new FakeServer("s9", 101);
+    liveness = new Liveness(TIMING, topology(), () -> now);
+    run(3, clone, s1);
+    assertEquals(List.of("DISK_CLONED"), codes());
+    run(30, clone);
+    run(1, clone, s1);
+    assertEquals("s1", liveness.liveServer(101));
+    clone.lists = false;
+    beat(clone);
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void movedDiskIsNotAClone() {
+    register(s1);
+    FakeServer next = new FakeServer("s9", 101);
+    run(5, next);
+    assertEquals(List.of(), codes());
+    run(5, next);
+    assertEquals("s9", liveness.liveServer(101));
   }
 
   @Test

@@ -1,0 +1,149 @@
+package dev.ashlar.master.health;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ClusterStatus.Disk;
+import dev.ashlar.protocol.message.ClusterStatus.Server;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import org.junit.jupiter.api.Test;
+
+/** The reasons and log lines for states of a mirror-2 cluster with servers s1, s2, ... */
+final class StatusChecksTest {
+  private static final long GIB = 1L << 30;
+
+  private final List<Server> servers = new ArrayList<>();
+  private final List<Disk> disks = new ArrayList<>();
+  private ClusterStatus.Redundancy data =
+      new ClusterStatus.Redundancy(0, 0, 0, 0, 0, 0, List.of(), 0);
+  private boolean followerAnswers = true;
+
+  /** Gives each server one disk in the given state. */
+  private void cluster(String... states) {
+    servers.clear();
+    disks.clear();
+    for (String state : states) {
+      String name = "s" + (servers.size() + 1);
+      boolean silent = state.equals("suspect") || state.equals("down");
+      servers.add(new Server(name, name + ":1", name, silent ? state : "up", 12_000, 1));
+      disks.add(new Disk(0xa0L + servers.size(), name, "/d", state, GIB, 0, GIB, 0, ""));
+    }
+  }
+
+  private DiskView view(long id) {
+    Disk disk = disks.stream().filter(d -> d.id() == id).findFirst().orElseThrow();
+    Health health = Health.valueOf(disk.state().replace("failed", "lost").toUpperCase(Locale.ROOT));
+    return new DiskView(health, "host:1", disk.capacityBytes(), disk.freeBytes());
+  }
+
+  private HealthReport report() {
+    var masters =
+        List.of(
+            new ClusterStatus.Master("m1", "", "", true, true, 1),
+            new ClusterStatus.Master("m2", "", "", false, true, 1),
+            new ClusterStatus.Master("m3", "", "", false, followerAnswers, 1));
+    var rebuild = new ClusterStatus.Rebuild(false, 0, 0, 0, 0, 0, 0, 0, 0);
+    var status =
+        new ClusterStatus(
+            1,
+            "mirror-2",
+            "m1",
+            "m1",
+            1,
+            masters,
+            servers,
+            disks,
+            List.of(),
+            data,
+            rebuild,
+            0,
+            0,
+            0);
+    return new HealthReport(
+        StatusChecks.reasons(status, this::view),
+        new Tolerance(0, 0, 0, StatusChecks.spareMasters(status)));
+  }
+
+  private String verdict() {
+    return report().verdict() + " " + report().reasons().stream().map(HealthReason::code).toList();
+  }
+
+  @Test
+  void hardwareProblemsCountEvenWithoutDegradedChunks() {
+    assertEquals("ERROR [NO_SERVERS]", verdict());
+    cluster("up");
+    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
+    cluster("up", "up");
+    assertEquals("OK []", verdict());
+    cluster("up", "full");
+    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL]", verdict());
+    cluster("up", "up", "down", "full");
+    assertEquals("WARN [SERVER_DOWN, DISK_FULL]", verdict());
+  }
+
+  @Test
+  void warnsBeforeADiskIsFull() {
+    cluster("up", "up");
+    disks.add(new Disk(9, "s1", "/e", "up", 100 * GIB, 91 * GIB, 9 * GIB, 0, ""));
+    assertEquals("WARN [DISK_NEARLY_FULL]", verdict());
+  }
+
+  @Test
+  void failedDiskWarnsUntilItIsReplaced() {
+    cluster("up", "up", "failed");
+    assertEquals("WARN [DISK_FAILED]", verdict());
+    disks.add(new Disk(9, "s3", "/d", "up", GIB, 0, GIB, 0, ""));
+    assertEquals("OK []", verdict());
+  }
+
+  @Test
+  void missingMasterUsesUpTheSpare() {
+    cluster("up", "up");
+    assertEquals(1, report().tolerance().masters());
+    followerAnswers = false;
+    assertEquals("WARN [MASTER_DOWN]", verdict());
+    assertEquals(0, report().tolerance().masters());
+  }
+
+  @Test
+  void unreadableDataIsAnError() {
+    cluster("up", "up");
+    data = new ClusterStatus.Redundancy(3, 0, 1, 1, 1, 5, List.of("/f"), 1);
+    assertEquals("ERROR [DATA_LOST, DATA_UNAVAILABLE, DATA_DEGRADED]", verdict());
+  }
+
+  @Test
+  void logsEachChangeOnceAtItsLevel() {
+    List<String> lines = new ArrayList<>();
+    try (ReadTxn txn = new MemoryStore().read()) {
+      Topology topology = Topology.load(txn);
+      ClusterEventLog log =
+          new ClusterEventLog(topology, (level, line) -> lines.add(level + " " + line));
+      for (String state :
+          List.of("up", "up", "suspect", "suspect", "down", "up", "full", "failed", "failed")) {
+        cluster(state);
+        log.observe(topology, servers, disks);
+      }
+    }
+    assertEquals(
+        List.of(
+            "INFO Server s1 (s1:1) joined in domain s1",
+            "INFO Disk a1 (s1, /d) was added",
+            "WARN Server s1 (s1:1) left: no heartbeat for 12 s",
+            "WARN Server s1 (s1:1) is down: no heartbeat for 12 s",
+            "INFO Server s1 (s1:1) is back",
+            "WARN Disk a1 (s1, /d) is full",
+            "ERROR Disk a1 (s1, /d) failed"),
+        lines);
+  }
+}
