@@ -4,6 +4,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.FeatureGate;
+import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
@@ -23,6 +24,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** The replicated state as the services use it: commands in, reads out. Thread-safe. */
@@ -33,6 +35,7 @@ public final class Metadata {
   private final Replicator replicator;
   private final KeyValueStore store;
   private final World world;
+  private final AtomicLong changes = new AtomicLong();
   private Dated topology;
 
   private record Dated(Topology topology, long atNs) {}
@@ -115,7 +118,17 @@ public final class Metadata {
     }
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
-        .thenApply(Metadata::decode);
+        .thenApply(reply -> {
+          if (!(command instanceof HistoryCommand.Checkpoint)) {
+            changes.incrementAndGet();
+          }
+          return decode(reply);
+        });
+  }
+
+  /** Counts the commands of this process that were applied, except checkpoints. */
+  long changes() {
+    return changes.get();
   }
 
   private static Message decode(byte[] reply) {

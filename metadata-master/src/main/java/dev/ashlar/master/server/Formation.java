@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.Identity.Founder;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
@@ -64,7 +65,14 @@ final class Formation {
    * @throws AshlarException if this directory can never get a vote under this name
    */
   Identity attempt(Identity me) throws AshlarException {
-    return config.join() ? join(me) : form(me);
+    String backup = RestoredDirectory.pendingBackup(config.dir());
+    if (config.join() && !backup.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          config.dir()
+              + " holds a restored backup and cannot join running masters: leave out --join, or join with an empty directory");
+    }
+    return config.join() ? join(me) : form(me, backup);
   }
 
   private Identity join(Identity me) throws AshlarException {
@@ -94,7 +102,7 @@ final class Formation {
     return me;
   }
 
-  private Identity form(Identity me) throws AshlarException {
+  private Identity form(Identity me, String backup) throws AshlarException {
     List<String> silent = new ArrayList<>();
     String formedWithoutMe = "";
     for (Peer p : config.others()) {
@@ -122,6 +130,18 @@ final class Formation {
         }
         if (r.formed()) {
           formedWithoutMe = r.name();
+        } else if (!r.restoredFrom().equals(backup)) {
+          throw new AshlarException(
+              ErrorCode.INVALID,
+              "Master "
+                  + me.name()
+                  + " starts from "
+                  + origin(backup)
+                  + ", but "
+                  + r.name()
+                  + " starts from "
+                  + origin(r.restoredFrom())
+                  + ": restore the same backup into an empty directory on every master");
         }
       } catch (AshlarException e) {
         silent.add(orThrow(e, p));
@@ -148,6 +168,10 @@ final class Formation {
     }
     List<Founder> founders = founders(me);
     return me.formed(groupOf(founders), founders);
+  }
+
+  private static String origin(String backup) {
+    return backup.isEmpty() ? "an empty directory" : backup;
   }
 
   private List<Founder> founders(Identity me) {

@@ -9,9 +9,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Tells other masters who this one is and what it knows of them. Thread-safe. */
 final class Introductions {
+  private final String restoredFrom;
   private volatile Identity identity;
 
   Introductions(Identity identity) {
+    this(identity, "");
+  }
+
+  Introductions(Identity identity, String restoredFrom) {
+    this.restoredFrom = restoredFrom;
     this.identity = identity;
   }
 
@@ -36,6 +42,7 @@ final class Introductions {
         me.formed(),
         me.group(),
         row != null ? row.incarnation() : known,
-        me.founders().stream().map(f -> new KnownMaster(f.name(), f.incarnation())).toList());
+        me.founders().stream().map(f -> new KnownMaster(f.name(), f.incarnation())).toList(),
+        restoredFrom);
   }
 }

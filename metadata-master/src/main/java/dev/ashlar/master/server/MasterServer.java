@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.protocol.AshlarException;
@@ -52,15 +53,17 @@ public final class MasterServer implements AutoCloseable {
    * @throws AshlarException with a sentence that says what to do; nothing is left running
    */
   public static MasterServer start(MasterConfig config, FatalHandler fatal) throws AshlarException {
+    String restoredFrom = RestoredDirectory.pendingBackup(config.dir());
     Identity identity = Identity.loadOrCreate(config.dir(), config.name());
-    return new MasterServer(config, identity, fatal);
+    return new MasterServer(config, identity, restoredFrom, fatal);
   }
 
-  private MasterServer(MasterConfig config, Identity identity, FatalHandler fatal)
+  private MasterServer(
+      MasterConfig config, Identity identity, String restoredFrom, FatalHandler fatal)
       throws AshlarException {
     this.config = config;
     this.fatal = fatal;
-    introductions = new Introductions(identity);
+    introductions = new Introductions(identity, restoredFrom);
     pools = Pools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name());
     boolean done = false;

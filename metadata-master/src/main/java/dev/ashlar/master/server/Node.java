@@ -1,5 +1,7 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.backup.BackupSource;
+import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.Leadership;
 import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.leader.Status;
@@ -35,7 +37,8 @@ record Node(
     Metadata metadata,
     Leadership leadership,
     Status status,
-    Administration administration)
+    Administration administration,
+    BackupSource backups)
     implements AutoCloseable {
   /**
    * @param identity formed
@@ -54,6 +57,7 @@ record Node(
             members,
             config.others().stream().collect(Collectors.toMap(Peer::name, Peer::raftAddress)),
             config.raft());
+    RestoredDirectory.install(setup);
     RatisReplicator replicator =
         RatisReplicator.start(
             setup,
@@ -105,7 +109,8 @@ record Node(
         metadata,
         new Leadership(config, identity, metadata),
         new Status(config, metadata),
-        new Administration(config, metadata, others));
+        new Administration(config, metadata, others),
+        new BackupSource(store));
   }
 
   /**
@@ -141,6 +146,7 @@ record Node(
   @Override
   public void close() {
     leadership.close();
+    backups.close();
     replicator.close();
   }
 }

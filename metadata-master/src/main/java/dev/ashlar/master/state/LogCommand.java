@@ -142,6 +142,9 @@ public sealed interface LogCommand {
   @Tag(17)
   record SetPolicy(String policy) implements LogCommand {}
 
+  /** Commands on the history of the metadata. */
+  sealed interface History extends LogCommand permits HistoryCommand {}
+
   /** Carries nothing but time. */
   @Tag(18)
   record Tick() implements LogCommand {}

@@ -131,6 +131,7 @@ public final class MetadataState {
       case LogCommand.CloseLeases m -> Sessions.closeLeases(c, m.epochs());
       case LogCommand.ExpireSessions m -> Sessions.expire(c, m.clients());
       case LogCommand.RegisterMaster m -> Roster.register(c, m);
+      case HistoryCommand m -> HistoryTable.apply(c, m);
       case LogCommand.RetireMaster m -> Roster.retire(c, m);
       case LogCommand.DropOrphan m -> new Contents(c, new Leases(c)).dropOrphan(m.inode());
       case LogCommand.Tick _ -> {}

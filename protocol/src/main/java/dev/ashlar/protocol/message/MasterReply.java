@@ -117,6 +117,7 @@ public sealed interface MasterReply extends Message {
    * @param callerKnownAs incarnation under which the caller's name is or was a member of that
    *     cluster, 0 if it never was
    * @param founders the first masters, as far as the answering one knows them
+   * @param restoredFrom identifies the backup that a new directory holds; empty if it holds none
    */
   @Tag(315)
   record Introduced(
@@ -125,8 +126,22 @@ public sealed interface MasterReply extends Message {
       boolean formed,
       String raftGroup,
       long callerKnownAs,
-      List<KnownMaster> founders)
-      implements MasterReply {}
+      List<KnownMaster> founders,
+      String restoredFrom)
+      implements MasterReply {
+    public Introduced(
+        String name,
+        long incarnation,
+        boolean formed,
+        String raftGroup,
+        long callerKnownAs,
+        List<KnownMaster> founders) {
+      this(name, incarnation, formed, raftGroup, callerKnownAs, founders, "");
+    }
+  }
+
+  /** Replies about backup and restore. */
+  sealed interface Recovery extends MasterReply permits RecoveryReply {}
 
   /** A master and the random number of its directory. */
   record KnownMaster(String name, long incarnation) {}

@@ -258,6 +258,9 @@ public sealed interface MasterRequest extends Message {
     }
   }
 
+  /** Requests about backup and restore. */
+  sealed interface Recovery extends MasterRequest permits RecoveryRequest {}
+
   /** Digest of all blocks of each group on a disk. Answered by {@link MasterReply.ReportWanted}. */
   @Tag(151)
   record BlockDigests(String server, long disk, List<GroupDigest> groups)

@@ -41,6 +41,9 @@ public final class Keys {
     DELETIONS(19),
     TOKEN_KEYS(20),
     MASTERS(21),
+    /** (leader id), to the last checkpoint of that leader. */
+    CHECKPOINTS(80),
+    RECOVERY(81),
     /** (disk) of disks that an operator drained, failed or removed. */
     DISK_MODES(60),
     /** (name) of servers that are draining, in maintenance or removed. */

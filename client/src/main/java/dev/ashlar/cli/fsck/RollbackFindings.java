@@ -1,0 +1,60 @@
+package dev.ashlar.cli.fsck;
+
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.io.PrintStream;
+import java.time.Instant;
+
+/** Explains a report of fsck when the metadata is older than the disks. */
+public final class RollbackFindings {
+  private RollbackFindings() {}
+
+  /** Prints the changes since the time of the metadata; nothing if the metadata is current. */
+  public static void print(AshlarFileSystem fs, FsckReport report, PrintStream out)
+      throws AshlarException {
+    RecoveryReply.State state;
+    try {
+      state = fs.query(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
+        return; // older masters do not detect a rollback
+      }
+      throw e;
+    }
+    if (!state.retaining()) {
+      return;
+    }
+    out.println(
+        state.backupTimeMs() == 0
+            ? "Changes since this copy of the metadata was made:"
+            : "Changes since the backup of "
+                + Instant.ofEpochSecond(state.backupTimeMs() / 1000)
+                + ":");
+    report.problems().stream()
+        .filter(p -> p.kind() == Problem.Kind.LOST)
+        .map(Problem::path)
+        .distinct()
+        .sorted()
+        .forEach(
+            path -> out.println("  deleted, rewritten or relocated: " + Terminal.harmless(path)));
+    out.println(
+        "  written since, and kept: "
+            + report.counts().getOrDefault(Problem.Kind.UNEXPECTED, 0L)
+            + " blocks (disks do not record file names)");
+    out.println(advice(state));
+  }
+
+  /** The state of the metadata and the operator's next step. */
+  public static String advice(RecoveryReply.State state) {
+    if (!state.holdReason().isEmpty()) {
+      return Terminal.harmless(state.holdReason());
+    }
+    return state.retaining()
+        ? "Older metadata was accepted. Blocks that it does not know are kept until 'ashlar metadata purge'"
+        : "The metadata is current: no disk has reported a later state";
+  }
+}

@@ -1,0 +1,172 @@
+package dev.ashlar.master.backup;
+
+import dev.ashlar.master.store.FileTrees;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
+import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
+import java.util.function.Consumer;
+import java.util.zip.CRC32C;
+
+/**
+ * A metadata backup on disk: the line {@code ASHLAR METADATA 1}, then for each page its length
+ * (u32), its CRC32C (u32) and the {@link BackupPage} record. Pages are numbered and the last one is
+ * marked, so a truncated or spliced file is detected.
+ */
+public final class BackupFile {
+  private static final byte[] MAGIC = "ASHLAR METADATA 1\n".getBytes(StandardCharsets.US_ASCII);
+  private static final int MAX_PAGE_BYTES = 8 << 20;
+
+  /** Fetches the pages of one backup. */
+  @FunctionalInterface
+  public interface Pages {
+    BackupPage get(long number) throws IOException;
+  }
+
+  private BackupFile() {}
+
+  /**
+   * Writes a backup that only its owner can read, since it holds the signing keys. An earlier
+   * backup of that name is replaced once the new one is complete and synced.
+   */
+  public static BackupInfo write(Path file, Pages pages) throws IOException {
+    Path target = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
+    requireReplaceable(target);
+    Path directory = target.resolveSibling(".").toRealPath();
+    Path partial = Files.createTempFile(directory, ".ashlar-backup-", ".partial");
+    partial.toFile().deleteOnExit();
+    try {
+      BackupInfo info = writePages(partial, pages);
+      FileTrees.sync(partial);
+      Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+      FileTrees.sync(directory);
+      return info;
+    } finally {
+      Files.deleteIfExists(partial);
+    }
+  }
+
+  private static void requireReplaceable(Path file) throws IOException {
+    if (!Files.exists(file)) {
+      return;
+    }
+    if (Files.isRegularFile(file)) {
+      try (InputStream in = Files.newInputStream(file)) {
+        if (Files.size(file) == 0 || hasMagic(in)) {
+          return;
+        }
+      }
+    }
+    throw new AshlarException(
+        ErrorCode.EXISTS, file + " exists and is not a metadata backup: choose another file name");
+  }
+
+  private static BackupInfo writePages(Path file, Pages pages) throws IOException {
+    try (DataOutputStream out =
+        new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
+      out.write(MAGIC);
+      for (long number = 0; ; number++) {
+        BackupPage page = pages.get(number);
+        byte[] bytes = RecordCodec.encode(page);
+        out.writeInt(bytes.length);
+        out.writeInt(crc(bytes));
+        out.write(bytes);
+        if (page.last()) {
+          return page.info();
+        }
+      }
+    }
+  }
+
+  /** Reads and checks the whole file. */
+  public static BackupInfo verify(Path file) throws IOException {
+    return read(file, _ -> {});
+  }
+
+  static BackupInfo read(Path file, Consumer<BackupPage> each) throws IOException {
+    try (DataInputStream in =
+        new DataInputStream(new BufferedInputStream(Files.newInputStream(file)))) {
+      if (!Files.isRegularFile(file) || !hasMagic(in)) {
+        throw new AshlarException(
+            ErrorCode.INVALID,
+            file
+                + " is not a metadata backup that this version can read: give a file written by 'ashlar metadata backup'");
+      }
+      BackupPage page = readPage(in, file, 0);
+      BackupInfo info = page.info();
+      if (info.featureLevel() > FeatureLevel.LATEST) {
+        throw new AshlarException(
+            ErrorCode.UNSUPPORTED_VERSION,
+            file
+                + " has feature level "
+                + info.featureLevel()
+                + ": restore it with a newer version of Ashlar");
+      }
+      each.accept(page);
+      while (!page.last()) {
+        page = readPage(in, file, page.page() + 1);
+        if (!page.info().equals(info)) {
+          throw damaged(file, "page " + page.page() + " belongs to another backup");
+        }
+        each.accept(page);
+      }
+      if (in.read() >= 0) {
+        throw damaged(file, "bytes follow its last page");
+      }
+      return info;
+    } catch (EOFException e) {
+      throw damaged(file, "it is truncated");
+    } catch (DecodeException e) {
+      throw damaged(file, String.valueOf(e.getMessage()));
+    }
+  }
+
+  private static BackupPage readPage(DataInputStream in, Path file, long number)
+      throws IOException, DecodeException {
+    int length = in.readInt();
+    int crc = in.readInt();
+    if (length <= 0 || length > MAX_PAGE_BYTES) {
+      throw damaged(file, "page " + number + " has an invalid length");
+    }
+    byte[] bytes = new byte[length];
+    in.readFully(bytes);
+    if (crc(bytes) != crc) {
+      throw damaged(file, "page " + number + " does not match its checksum");
+    }
+    BackupPage page = RecordCodec.decode(BackupPage.class, bytes);
+    if (page.page() != number) {
+      throw damaged(file, "page " + number + " is missing");
+    }
+    return page;
+  }
+
+  private static boolean hasMagic(InputStream in) throws IOException {
+    return Arrays.equals(MAGIC, in.readNBytes(MAGIC.length));
+  }
+
+  private static int crc(byte[] bytes) {
+    CRC32C crc = new CRC32C();
+    crc.update(bytes);
+    return (int) crc.getValue();
+  }
+
+  private static AshlarException damaged(Path file, String why) {
+    return new AshlarException(
+        ErrorCode.CORRUPT, "The backup " + file + " is damaged: " + why + ". Use another copy");
+  }
+}

@@ -1,0 +1,162 @@
+package dev.ashlar.master.backup;
+
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Rows;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.KeyValueStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
+import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
+import dev.ashlar.protocol.message.RecoveryReply.Row;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Serves backups page by page, each from one read transaction, so that writers never wait and the
+ * master makes no copy. Transactions are bound to a thread: one thread, started with the first
+ * backup, owns them all. Thread-safe.
+ */
+public final class BackupSource implements AutoCloseable {
+  private static final int PAGE_BYTES = 256 << 10;
+  private static final int MAX_BACKUPS = 8;
+
+  /** An open transaction keeps the store from reusing pages, so an abandoned one must end. */
+  private static final long IDLE_SECONDS = 30;
+
+  private final KeyValueStore store;
+  private final ScheduledExecutorService thread =
+      Executors.newSingleThreadScheduledExecutor(
+          Thread.ofPlatform().name("metadata-backup").daemon().factory());
+  private final Map<Long, View> views = new LinkedHashMap<>();
+  private final AtomicBoolean used = new AtomicBoolean();
+
+  /** The transaction is open unless the page is the last one. */
+  private record View(ReadTxn txn, BackupPage page, long readNs) {
+    void close() {
+      if (!page.last()) {
+        txn.close();
+      }
+    }
+  }
+
+  public BackupSource(KeyValueStore store) {
+    this.store = store;
+  }
+
+  /** Blocks until the page is read. */
+  public BackupPage read(RecoveryRequest.ReadBackup request) throws AshlarException {
+    try {
+      if (!used.getAndSet(true)) {
+        var _ =
+            thread.scheduleWithFixedDelay(() -> closeIdle(IDLE_SECONDS), 5, 5, TimeUnit.SECONDS);
+      }
+      return thread
+          .submit(() -> serve(request.backup(), request.page()))
+          .get(IDLE_SECONDS, TimeUnit.SECONDS);
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof AshlarException known
+          ? known
+          : new AshlarException(ErrorCode.INTERNAL, "Cannot read the metadata: " + e.getCause(), e);
+    } catch (TimeoutException | RejectedExecutionException e) {
+      throw new AshlarException(ErrorCode.RETRY, "This master is busy or stopping", e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.RETRY, "This master is stopping", e);
+    }
+  }
+
+  private BackupPage serve(long backup, long number) throws AshlarException {
+    View view = views.get(backup);
+    if (view != null && view.page.page() == number) {
+      return view.page;
+    }
+    if (view == null ? number != 0 : view.page.last() || number != view.page.page() + 1) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "The backup was interrupted by a change of leader or a pause of over "
+              + IDLE_SECONDS
+              + " s: run it again");
+    }
+    ReadTxn txn = view == null ? open() : view.txn;
+    views.remove(backup);
+    boolean more = false;
+    try {
+      BackupPage page =
+          view == null
+              ? scan(txn, describe(txn), 0, new byte[1])
+              : scan(txn, view.page.info(), number, Keys.next(view.page.rows().getLast().key()));
+      views.put(backup, new View(txn, page, System.nanoTime()));
+      more = !page.last();
+      return page;
+    } finally {
+      if (!more) {
+        txn.close();
+      }
+    }
+  }
+
+  private ReadTxn open() throws AshlarException {
+    if (views.size() >= MAX_BACKUPS && !views.values().removeIf(v -> v.page.last())) {
+      throw new AshlarException(ErrorCode.RETRY, MAX_BACKUPS + " backups are already running");
+    }
+    return store.read();
+  }
+
+  private static BackupInfo describe(ReadTxn txn) {
+    Tables tables = new Tables(txn);
+    Rows.ClusterRow cluster = tables.cluster();
+    return new BackupInfo(
+        cluster.cluster(),
+        txn.applied().term(),
+        txn.applied().index(),
+        tables.level(),
+        TimeUnit.NANOSECONDS.toMillis(cluster.timeNs()),
+        cluster.files());
+  }
+
+  private static BackupPage scan(ReadTxn txn, BackupInfo info, long number, byte[] from) {
+    List<Row> rows = new ArrayList<>();
+    long[] bytes = {0};
+    txn.scan(
+        from,
+        null,
+        (key, value) -> {
+          rows.add(new Row(key, value));
+          bytes[0] += key.length + (long) value.length;
+          return bytes[0] < PAGE_BYTES;
+        });
+    return new BackupPage(info, number, rows, bytes[0] < PAGE_BYTES);
+  }
+
+  private void closeIdle(long seconds) {
+    for (Iterator<View> i = views.values().iterator(); i.hasNext(); ) {
+      View view = i.next();
+      if (System.nanoTime() - view.readNs >= TimeUnit.SECONDS.toNanos(seconds)) {
+        view.close();
+        i.remove();
+      }
+    }
+  }
+
+  /** Ends all backups. Closing the store waits for their transactions. */
+  @Override
+  public synchronized void close() {
+    if (used.get() && !thread.isShutdown()) {
+      thread.execute(() -> closeIdle(0));
+    }
+    thread.shutdown();
+  }
+}

@@ -1,0 +1,137 @@
+package dev.ashlar.master.backup;
+
+import dev.ashlar.master.raft.InitialSnapshot;
+import dev.ashlar.master.raft.RaftSetup;
+import dev.ashlar.master.state.HistoryTable;
+import dev.ashlar.master.store.Applied;
+import dev.ashlar.master.store.FileTrees;
+import dev.ashlar.master.store.LmdbStore;
+import dev.ashlar.master.store.StoreException;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Instant;
+import java.util.stream.Stream;
+
+/**
+ * A master directory made from a backup. It has no identity or vote, so restored masters form a new
+ * Raft group under any names and addresses, and can never vote together with the old ones.
+ */
+public final class RestoredDirectory {
+  private static final String READY = "restored";
+  private static final String PARTIAL = "restoring";
+  private static final String ID_FILE = "backup-id";
+
+  /** Upper bound on the size of a store relative to its backup. Costs address space only. */
+  private static final int MAP_FACTOR = 16;
+
+  private RestoredDirectory() {}
+
+  /** Refuses a directory that holds anything but an interrupted restore. */
+  public static void requireEmpty(Path dir) throws IOException {
+    if (Files.notExists(dir)) {
+      return;
+    }
+    try (Stream<Path> entries = Files.list(dir)) {
+      if (entries.anyMatch(e -> !e.endsWith(PARTIAL) && !e.endsWith("lost+found"))) {
+        throw new AshlarException(
+            ErrorCode.NOT_EMPTY,
+            dir
+                + " is not empty, and a restore never overwrites anything: stop its master and move the directory aside, or give another --dir");
+      }
+    }
+  }
+
+  /** Restores a backup into a new or empty directory. */
+  public static void create(Path backup, Path dir) throws IOException {
+    requireEmpty(dir);
+    Path partial = dir.resolve(PARTIAL);
+    Path scratch = partial.resolve("store");
+    FileTrees.delete(partial);
+    try (LmdbStore store =
+        new LmdbStore(scratch, ((Files.size(backup) >> 20) * MAP_FACTOR + 64) << 20)) {
+      BackupInfo info = load(backup, store);
+      InitialSnapshot.write(store, partial);
+      FileTrees.sync(
+          Files.writeString(
+              partial.resolve(ID_FILE),
+              "the backup of cluster "
+                  + Long.toHexString(info.cluster())
+                  + " at log index "
+                  + info.index()
+                  + " ("
+                  + Instant.ofEpochMilli(info.timeMs())
+                  + ")"));
+    } catch (StoreException e) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "Cannot restore into " + dir + ": " + e.getMessage(), e);
+    } finally {
+      FileTrees.discard(scratch);
+    }
+    FileTrees.sync(partial);
+    Files.move(partial, dir.resolve(READY), StandardCopyOption.ATOMIC_MOVE);
+    FileTrees.sync(dir);
+    FileTrees.syncParent(dir);
+  }
+
+  private static BackupInfo load(Path backup, LmdbStore store) throws IOException {
+    BackupInfo info =
+        BackupFile.read(
+            backup,
+            page -> {
+              try (WriteTxn txn = store.write()) {
+                page.rows().forEach(row -> txn.put(row.key(), row.value()));
+                txn.commit();
+              }
+            });
+    try (WriteTxn txn = store.write()) {
+      HistoryTable.markRestored(txn, info.timeMs());
+      txn.setApplied(new Applied(info.term(), info.index()));
+      txn.commit();
+    }
+    return info;
+  }
+
+  /** Names the backup that awaits the first start of this directory; empty if there is none. */
+  public static String pendingBackup(Path dir) throws AshlarException {
+    if (Files.exists(dir.resolve(PARTIAL))) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "The restore into " + dir + " did not finish: run 'ashlar metadata restore' again");
+    }
+    Path ready = dir.resolve(READY);
+    try {
+      return Files.exists(ready) ? Files.readString(ready.resolve(ID_FILE)) : "";
+    } catch (IOException e) {
+      throw unusable(dir, e);
+    }
+  }
+
+  /** Hands a pending backup to Raft. Does nothing if there is none. */
+  public static void install(RaftSetup setup) throws AshlarException {
+    Path ready = setup.dir().resolve(READY);
+    try {
+      if (Files.exists(ready)) {
+        InitialSnapshot.install(ready, setup);
+      }
+    } catch (IOException e) {
+      throw unusable(setup.dir(), e);
+    }
+  }
+
+  private static AshlarException unusable(Path dir, IOException e) {
+    return new AshlarException(
+        ErrorCode.UNAVAILABLE,
+        "Cannot use the restored metadata in "
+            + dir
+            + " ("
+            + e
+            + "): check that it belongs to the user who runs the master",
+        e);
+  }
+}

@@ -1,0 +1,138 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ClusterRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import java.util.Optional;
+
+/** Records the history that led to this metadata, to tell whether a disk has seen a later one. */
+public final class HistoryTable {
+  /** Ids skipped on acceptance, because absent disks and running clients may hold unknown ones. */
+  private static final long ID_GAP = 1L << 36;
+
+  /**
+   * A point in the history, as stored on the disks.
+   *
+   * @param checkpoint count of this leader's checkpoints; 0 at feature level 1, which has none
+   * @param groupChanges grows whenever a placement group changes; used at feature level 1 only
+   */
+  public record Stamp(long leader, long checkpoint, long nextChunk, long groupChanges) {
+    public static final Stamp NONE = new Stamp(0, 0, 0, 0);
+  }
+
+  /**
+   * @param restored a backup was restored and is not accepted yet
+   * @param backupTimeMs of that backup, until the purge
+   * @param firstChunk first chunk id after the latest acceptance; 0 if there was none
+   * @param retaining unknown blocks below {@code firstChunk} must be kept
+   */
+  public record RecoveryRow(
+      boolean restored, long backupTimeMs, long firstChunk, boolean retaining) {}
+
+  record CheckpointRow(long count) {}
+
+  private final Tables tables;
+
+  public HistoryTable(Tables tables) {
+    this.tables = tables;
+  }
+
+  public RecoveryRow recovery() {
+    RecoveryRow row = tables.get(RecoveryRow.class, Table.RECOVERY.key());
+    return row == null ? new RecoveryRow(false, 0, 0, false) : row;
+  }
+
+  /** The present point; empty until this leader's first checkpoint is applied. */
+  public Optional<Stamp> stamp(long leader) {
+    long nextChunk = tables.cluster().nextChunk();
+    if (tables.level() == FeatureLevel.INITIAL) {
+      return Optional.of(new Stamp(0, 0, nextChunk, groupChanges()));
+    }
+    long checkpoint = checkpoints(leader);
+    return checkpoint == 0
+        ? Optional.empty()
+        : Optional.of(new Stamp(leader, checkpoint, nextChunk, 0));
+  }
+
+  /** Whether this metadata includes that point, or the operator has given it up. */
+  public boolean covers(Stamp stamp) {
+    if (stamp.nextChunk < recovery().firstChunk) {
+      return true;
+    }
+    return stamp.nextChunk <= tables.cluster().nextChunk()
+        && stamp.checkpoint <= checkpoints(stamp.leader)
+        && (tables.level() > FeatureLevel.INITIAL || stamp.groupChanges <= groupChanges());
+  }
+
+  private long checkpoints(long leader) {
+    CheckpointRow row = tables.get(CheckpointRow.class, Table.CHECKPOINTS.key(leader));
+    return row == null ? 0 : row.count;
+  }
+
+  private long groupChanges() {
+    return tables.all(GroupRow.class, Table.GROUPS.key()).stream()
+        .mapToLong(g -> g.row().epoch())
+        .sum();
+  }
+
+  static void apply(Changes c, HistoryCommand command) {
+    c.requireLevel(FeatureLevel.EXTENTS, "Recording the metadata history");
+    HistoryTable history = new HistoryTable(c);
+    RecoveryRow row = history.recovery();
+    switch (command) {
+      case HistoryCommand.Checkpoint m ->
+          c.put(
+              Table.CHECKPOINTS.key(m.leader()),
+              new CheckpointRow(history.checkpoints(m.leader()) + 1));
+      case HistoryCommand.Accept m -> {
+        c.cluster(skipIds(c.cluster(), m.highestChunk()));
+        c.put(
+            Table.RECOVERY.key(),
+            new RecoveryRow(false, row.backupTimeMs, c.cluster().nextChunk(), true));
+      }
+      case HistoryCommand.Purge _ ->
+          c.put(Table.RECOVERY.key(), new RecoveryRow(row.restored, 0, row.firstChunk, false));
+    }
+  }
+
+  /** All counters skip alike, so the chunk ids on the disks reveal earlier skips of the others. */
+  private static ClusterRow skipIds(ClusterRow r, long highestChunk) {
+    if (highestChunk < 0 || highestChunk > Long.MAX_VALUE / 4) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A disk reports the impossible chunk id "
+              + Long.toHexString(highestChunk)
+              + ": take it out of service and restart the masters");
+    }
+    long skip = Math.max(0, highestChunk - r.nextChunk()) + ID_GAP;
+    return new ClusterRow(
+        r.cluster(),
+        r.policy(),
+        r.timeNs(),
+        r.nextInode() + skip,
+        r.nextChunk() + skip,
+        r.nextEpoch() + skip,
+        r.nextGroup(),
+        r.files(),
+        r.directories(),
+        r.dataBytes(),
+        r.chunks(),
+        r.deletions());
+  }
+
+  /** Prepares the rows of a backup for new masters: read-only, and without the old roster. */
+  public static void markRestored(WriteTxn txn, long backupTimeMs) {
+    Changes c = new Changes(txn, 0);
+    c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
+    c.put(
+        Table.RECOVERY.key(),
+        new RecoveryRow(true, backupTimeMs, new HistoryTable(c).recovery().firstChunk, true));
+    c.flush();
+  }
+}

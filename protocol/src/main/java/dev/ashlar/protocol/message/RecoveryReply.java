@@ -1,0 +1,26 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+
+/** Answers to a {@link RecoveryRequest}. */
+public sealed interface RecoveryReply extends MasterReply.Recovery {
+  /**
+   * @param holdReason why the masters are read-only; empty if they are not
+   * @param retaining whether blocks that the metadata does not know are kept
+   * @param backupTimeMs when the restored backup was taken; 0 if none was restored since the last
+   *     purge
+   */
+  @Tag(1450)
+  record State(String holdReason, boolean retaining, long backupTimeMs) implements RecoveryReply {}
+
+  /** Rows of the metadata store in key order. */
+  @Tag(1451)
+  record BackupPage(BackupInfo info, long page, List<Row> rows, boolean last)
+      implements RecoveryReply {}
+
+  /** Identifies a backup by its cluster and its position in the Raft log. */
+  record BackupInfo(
+      long cluster, long term, long index, int featureLevel, long timeMs, long files) {}
+
+  record Row(byte[] key, byte[] value) {}
+}

@@ -1,0 +1,31 @@
+package dev.ashlar.protocol.message;
+
+/** Backup of the metadata, and the operator's decisions when it is older than the disks. */
+public sealed interface RecoveryRequest extends MasterRequest.Recovery {
+  /** Answered by {@link RecoveryReply.State}. */
+  @Tag(1400)
+  record GetState() implements RecoveryRequest {}
+
+  /** Continues from the present metadata. Answered by {@link MasterReply.Text}. */
+  @Tag(1401)
+  record Accept() implements RecoveryRequest {}
+
+  /**
+   * Allows deleting the blocks that the accepted metadata does not know. Answered by {@link
+   * MasterReply.Text}.
+   *
+   * @param force even while files lack blocks
+   */
+  @Tag(1402)
+  record Purge(boolean force) implements RecoveryRequest {}
+
+  /**
+   * Reads the next page of a consistent view, or the previous page again. Answered by {@link
+   * RecoveryReply.BackupPage}.
+   *
+   * @param backup random id chosen by the caller
+   * @param page from 0, which opens the view
+   */
+  @Tag(1403)
+  record ReadBackup(long backup, long page) implements RecoveryRequest {}
+}
