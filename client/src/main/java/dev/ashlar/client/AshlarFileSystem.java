@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -464,6 +465,12 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Tells the masters that a block cannot be read: they have it checked and rebuilt. */
   public void reportBad(BlockKey block, long disk, String reason) throws AshlarException {
     masters.query(new MasterRequest.ReportBad(block, disk, reason), MasterReply.Done.class);
+  }
+
+  /** Sends a request about metadata backup and restore; for {@code ashlar metadata}. */
+  public <T extends MasterReply> T recovery(RecoveryRequest request, Class<T> reply)
+      throws AshlarException {
+    return masters.query(request, reply);
   }
 
   /** Read token for the blocks of all chunks: for fsck. */

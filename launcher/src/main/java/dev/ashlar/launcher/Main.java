@@ -52,7 +52,8 @@ public final class Main {
     sections.addAll(ClientCommands.sections());
     sections.add(
         new Program.Section(
-            "Servers of a real cluster", List.of(new MasterCommand(), new ChunkServerCommand())));
+            "Servers of a real cluster",
+            List.of(new MasterCommand(), new ChunkServerCommand(), new MetadataCommand())));
     sections.add(new Program.Section("Test Ashlar itself", ToolCommand.ALL));
     return new Program(sections, terminal, VERSION);
   }

@@ -127,7 +127,7 @@ final class MetadataCommand implements CliCommand {
       return BackupFile.write(
           file,
           page ->
-              connection.fs().query(new RecoveryRequest.ReadBackup(id, page), BackupPage.class));
+              connection.fs().recovery(new RecoveryRequest.ReadBackup(id, page), BackupPage.class));
     }
   }
 
@@ -169,7 +169,7 @@ final class MetadataCommand implements CliCommand {
           consequence + ". Review 'ashlar fsck', then repeat the command with --yes");
     }
     try (Connection connection = Connection.open(in)) {
-      in.terminal().out().println(connection.fs().query(request, MasterReply.Text.class).text());
+      in.terminal().out().println(connection.fs().recovery(request, MasterReply.Text.class).text());
     }
   }
 
@@ -177,7 +177,7 @@ final class MetadataCommand implements CliCommand {
     in.operands(1, 1, "only the action");
     try (Connection connection = Connection.open(in)) {
       RecoveryReply.State state =
-          connection.fs().query(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+          connection.fs().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
       in.terminal().out().println(RollbackFindings.advice(state));
       return state.retaining() ? ExitCode.FAILED : ExitCode.GOOD;
     }

@@ -12,6 +12,7 @@ import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
+import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.Paths;
@@ -86,6 +87,7 @@ public final class FsckCommand implements CliCommand {
         terminal.out().println(Json.pretty(report));
       } else {
         print(report, terminal.out());
+        RollbackFindings.print(connection.fs(), report, terminal.out());
       }
       return report.clean() ? ExitCode.GOOD : ExitCode.FAILED;
     }

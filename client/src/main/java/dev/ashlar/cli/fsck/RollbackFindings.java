@@ -18,7 +18,7 @@ public final class RollbackFindings {
       throws AshlarException {
     RecoveryReply.State state;
     try {
-      state = fs.query(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+      state = fs.recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
         return; // older masters do not detect a rollback

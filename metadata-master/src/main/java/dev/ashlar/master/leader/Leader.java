@@ -49,6 +49,7 @@ public final class Leader {
   private final HealthMonitor health;
   private final TaskBoard board;
   private final Signing signing;
+  private final RollbackGuard rollback;
   private final Leases leases;
   private final Reports reports;
   private final Healing healing;
@@ -94,8 +95,10 @@ public final class Leader {
         new HealthMonitor(metadata, liveness, timing, () -> new Status(config, metadata).of(this));
     board = new TaskBoard(term << 36, timing.rebuildBytesPerSecond(), clock);
     leases = new Leases(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
+    rollback = new RollbackGuard(metadata, liveness::compareSoon);
+    health.register(_ -> rollback.healthReasons());
     Strays strays = new Strays();
-    reports = new Reports(metadata, liveness, board, strays, term << 36);
+    reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing = new Healing(metadata, liveness, board, strays, signing, clock, poke);
     deleting =
         new Deleting(
@@ -126,6 +129,10 @@ public final class Leader {
     return reports;
   }
 
+  public RollbackGuard rollback() {
+    return rollback;
+  }
+
   public Tokens tokens() {
     return signing.tokens(clock.getAsLong());
   }
@@ -140,6 +147,10 @@ public final class Leader {
     duty("log cluster events", () -> health.run(topology));
     duty("expire tasks", board::expire);
     duty("give up on silent servers", () -> board.silent(liveness.freeSlots().keySet()));
+    duty("record the history", rollback::run);
+    if (rollback.held()) {
+      return; // the remaining duties move or delete data
+    }
     duty("look after leases", leases::run);
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("heal", () -> healing.run(topology));
@@ -167,6 +178,7 @@ public final class Leader {
 
   /** A heartbeat, answered with orders. */
   public MasterReply.Orders heartbeat(Heartbeat h) throws AshlarException {
+    rollback.inspect(h);
     Topology topology = metadata.topology();
     liveness.topology(topology);
     Liveness.Heard heard = liveness.heard(h);
@@ -181,10 +193,11 @@ public final class Leader {
     return new MasterReply.Orders(
             topology.cluster().cluster(),
             signing.keys(),
-            board.take(h.server(), h.freeSlots(), h.beat()),
+            rollback.permitted(board.take(h.server(), h.freeSlots(), h.beat())),
             liveness.wanted(h.server()),
             masters,
             wallMs.getAsLong())
+        .withStamp(rollback.stamp())
         .withProbes(liveness.probes(h.server(), h.probed()));
   }
 

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,7 @@ public final class Reports {
   private final Liveness liveness;
   private final TaskBoard board;
   private final Strays strays;
+  private final Predicate<BlockKey> mayDelete;
   private final Recount recount;
   private final Set<Verifying> verifying = new HashSet<>();
 
@@ -62,7 +64,14 @@ public final class Reports {
   /**
    * @param firstNumber of reports; no other leader's may follow it
    */
-  Reports(Metadata metadata, Liveness liveness, TaskBoard board, Strays strays, long firstNumber) {
+  Reports(
+      Metadata metadata,
+      Liveness liveness,
+      TaskBoard board,
+      Strays strays,
+      Predicate<BlockKey> mayDelete,
+      long firstNumber) {
+    this.mayDelete = mayDelete;
     this.number = firstNumber;
     this.metadata = metadata;
     this.liveness = liveness;
@@ -140,6 +149,7 @@ public final class Reports {
         metadata.read(txn ->
             new Queries(txn)
                 .judge(r.disk(), r.group(), r.blocks(), r.from(), r.to(), liveness.snapshot()));
+    j.delete().removeIf(mayDelete.negate());
     strays.judged(r.disk(), r.blocks(), j);
     if (!j.found().isEmpty()) {
       Set<BlockKey> found = new HashSet<>(j.found());

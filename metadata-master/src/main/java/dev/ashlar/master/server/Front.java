@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.Arrays;
@@ -151,6 +152,10 @@ final class Front implements RpcHandler {
       case MasterRequest.KeepAlive k -> keepAlive(k, node, leader);
       case MasterRequest.Join j ->
           introductions.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
+      case RecoveryRequest.GetState _ -> leader.rollback().state();
+      case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
+      case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
+      case RecoveryRequest.ReadBackup b -> node.backups().read(b);
       case MasterRequest.GetToken _ ->
           new MasterReply.TokenReply(
               leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));
@@ -242,6 +247,11 @@ final class Front implements RpcHandler {
   }
 
   private void submit(RpcRequest r, MasterRequest.Submit s, Node node, Leader leader) {
+    String readOnly = leader.rollback().refusal(s.command());
+    if (!readOnly.isEmpty()) {
+      r.fail(ErrorCode.PERMISSION, readOnly);
+      return;
+    }
     switch (s.command()) {
       case Command.CommitPack p when !p.next() -> propose(r, s, p, node, leader);
       case Command.Stage _, Command.Allocate _, Command.CommitPack _ ->

@@ -1,0 +1,164 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.chunkserver.server.ChunkServer;
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.master.leader.Timing;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.testing.Ports;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+
+/** Real masters and chunk servers in this JVM, in the directory layout of {@code ashlar up}. */
+final class InProcessCluster implements AutoCloseable {
+  private static final Duration LIMIT = Duration.ofSeconds(40);
+  private static final Duration BRIEF = Duration.ofSeconds(1);
+
+  private final Path dir;
+  private final List<MasterConfig.Peer> peers = new ArrayList<>();
+  private final List<Integer> serverPorts = new ArrayList<>();
+  private final Map<Integer, MasterServer> masters = new TreeMap<>();
+  private final Map<Integer, ChunkServer> servers = new TreeMap<>();
+  private final List<String> fatal = new CopyOnWriteArrayList<>();
+
+  /** Starts nothing. Masters and servers are numbered from 1. */
+  InProcessCluster(Path dir, int masterCount, int serverCount) throws IOException {
+    this.dir = dir;
+    for (int i = 1; i <= masterCount; i++) {
+      peers.add(
+          new MasterConfig.Peer(
+              "master-" + i, "127.0.0.1:" + Ports.free(), "127.0.0.1:" + Ports.free()));
+    }
+    for (int i = 0; i < serverCount; i++) {
+      serverPorts.add(Ports.free());
+    }
+  }
+
+  /** Starts everything that is not running, and waits until all disks are up. */
+  void start() throws IOException {
+    for (int i = 1; i <= peers.size(); i++) {
+      if (!masters.containsKey(i)) {
+        startMaster(i);
+      }
+    }
+    for (MasterServer master : masters.values()) {
+      master.awaitStarted(LIMIT);
+    }
+    for (int i = 1; i <= serverPorts.size(); i++) {
+      if (!servers.containsKey(i)) {
+        startServer(i);
+      }
+    }
+    await(
+        "all servers to connect", () -> servers.values().stream().allMatch(ChunkServer::connected));
+    try (AshlarFileSystem fs = connect()) {
+      await(
+          "all masters and disks",
+          () -> {
+            ClusterStatus status = fs.status();
+            return status.disks().stream().filter(d -> d.state().equals("up")).count()
+                    == servers.size()
+                && !status.groups().isEmpty()
+                && status.masters().stream().allMatch(ClusterStatus.Master::reachable);
+          });
+    }
+  }
+
+  MasterServer startMaster(int number) throws IOException {
+    MasterConfig.Peer me = peers.get(number - 1);
+    MasterServer master =
+        MasterServer.start(
+            MasterConfig.of(
+                    me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers)
+                .withPolicy("rs-2-1")
+                .withTiming(
+                    Timing.DEFAULT.withLeaseTimeout(Duration.ofSeconds(6)).withReportPeriod(BRIEF)),
+            (why, _) -> fatal.add(why));
+    masters.put(number, master);
+    return master;
+  }
+
+  private void startServer(int number) throws IOException {
+    String name = "server-" + number;
+    servers.put(
+        number,
+        ChunkServer.start(
+            ChunkServerConfig.of(
+                    name,
+                    new InetSocketAddress(
+                        InetAddress.getLoopbackAddress(), serverPorts.get(number - 1)),
+                    addresses(),
+                    List.of(dir.resolve("servers").resolve(name).resolve("disk-1")))
+                .withTiming(
+                    new ChunkServerConfig.Timing(
+                        Duration.ofMillis(200),
+                        BRIEF,
+                        Duration.ofMinutes(2),
+                        Duration.ofDays(14),
+                        64L << 20))));
+  }
+
+  Path masterDir(int number) {
+    return dir.resolve("masters/master-" + number);
+  }
+
+  void stopMaster(int number) {
+    masters.remove(number).close();
+  }
+
+  void stopServer(int number) {
+    servers.remove(number).close();
+  }
+
+  void stopMasters() {
+    List.copyOf(masters.keySet()).forEach(this::stopMaster);
+  }
+
+  private List<String> addresses() {
+    return peers.stream().map(MasterConfig.Peer::clientAddress).toList();
+  }
+
+  /** Always a list, so that clients do not try the neighbouring ports of other tests. */
+  String address() {
+    return String.join(",", addresses()) + (peers.size() == 1 ? "," + addresses().getFirst() : "");
+  }
+
+  AshlarFileSystem connect() throws AshlarException {
+    return AshlarFileSystem.connect(ClientConfig.of(address()));
+  }
+
+  /** Runs the command line against this cluster. */
+  Shell.Result run(String... arguments) {
+    return Shell.ashlar(
+        Duration.ofMinutes(2),
+        Stream.concat(Stream.of(arguments), Stream.of("--cluster", address()))
+            .toArray(String[]::new));
+  }
+
+  static void await(String what, Await.Condition condition) {
+    Await.until(what, LIMIT, condition);
+  }
+
+  @Override
+  public void close() {
+    List.copyOf(servers.keySet()).forEach(this::stopServer);
+    stopMasters();
+    assertEquals(List.of(), fatal);
+  }
+}

@@ -1,0 +1,124 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Masters whose state is older than the disks: by mistake, or restored from a backup. */
+@Tag("extended")
+final class MetadataRecoveryTest {
+  @TempDir Path dir;
+
+  private static void put(AshlarFileSystem fs, String name) throws IOException {
+    FixtureFiles.put(fs, name, FixtureFiles.bytes(name.hashCode(), 200_000), "");
+  }
+
+  private static void expect(AshlarFileSystem fs, String name) throws IOException {
+    FixtureFiles.expect(fs, name, FixtureFiles.bytes(name.hashCode(), 200_000));
+  }
+
+  private static void awaitBlocks(AshlarFileSystem fs, long blocks) {
+    InProcessCluster.await(
+        blocks + " blocks on the disks",
+        () -> fs.status().disks().stream().mapToLong(ClusterStatus.Disk::blocks).sum() == blocks);
+  }
+
+  private static void assertReadOnly(AshlarFileSystem fs) {
+    AshlarException e = assertThrows(AshlarException.class, () -> put(fs, "refused"));
+    assertTrue(e.getMessage().contains("ashlar metadata accept"), e::getMessage);
+    assertThrows(AshlarException.class, () -> fs.unlink(Attr.ROOT, "kept"));
+    assertThrows(
+        AshlarException.class,
+        () -> fs.recovery(new RecoveryRequest.Purge(true), MasterReply.Text.class));
+  }
+
+  @Test
+  void oldCopyOfTheMasterHarmsNothing() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      put(fs, "kept");
+      cluster.stopMasters();
+      Path master = cluster.masterDir(1);
+      Shell.run(Duration.ofSeconds(30), List.of("cp", "-a", master.toString(), dir + "/old"))
+          .mustSucceed();
+      cluster.start();
+      put(fs, "newer");
+      cluster.stopMasters();
+      Files.move(master, dir.resolve("current"));
+      Files.move(dir.resolve("old"), master);
+      for (int start = 0; start < 2; start++) {
+        cluster.start();
+        assertReadOnly(fs);
+        expect(fs, "kept");
+        cluster.stopMasters();
+      }
+      Files.move(master, dir.resolve("old"));
+      Files.move(dir.resolve("current"), master);
+      cluster.start();
+      put(fs, "newest");
+      expect(fs, "newer");
+    }
+  }
+
+  @Test
+  void backupSurvivesTheLossOfAllMasters() throws Exception {
+    String backup = dir + "/backup";
+    try (InProcessCluster cluster = new InProcessCluster(dir, 3, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      put(fs, "kept");
+      put(fs, "deleted");
+      cluster.run("metadata", "backup", backup).mustSucceed();
+      put(fs, "newer");
+      awaitBlocks(fs, 9);
+      fs.unlink(Attr.ROOT, "deleted");
+      awaitBlocks(fs, 6);
+      cluster.stopMasters();
+      assertThrows(
+          AshlarException.class,
+          () -> RestoredDirectory.create(Path.of(backup), cluster.masterDir(1)));
+      LocalCluster.deleteTree(dir.resolve("masters"));
+      for (int i = 1; i <= 3; i++) {
+        cluster
+            .run("metadata", "restore", backup, "--dir", cluster.masterDir(i).toString())
+            .mustSucceed();
+      }
+      cluster.start();
+      assertReadOnly(fs);
+      expect(fs, "kept");
+      assertTrue(cluster.run("health").out().contains("METADATA_BEHIND"));
+
+      cluster.run("metadata", "accept", "--yes").mustSucceed();
+      put(fs, "afterwards");
+      cluster.stopMasters();
+      cluster.start();
+      String fsck = cluster.run("fsck").out();
+      assertTrue(fsck.contains("relocated: /deleted\n  written since, and kept: 3 blocks"), fsck);
+      assertFalse(fsck.contains("/kept"), fsck);
+
+      fs.unlink(Attr.ROOT, "deleted");
+      cluster.run("metadata", "purge", "--yes").mustSucceed();
+      awaitBlocks(fs, 6);
+      expect(fs, "kept");
+      expect(fs, "afterwards");
+      cluster.run("fsck", "--verify").mustSucceed();
+    }
+  }
+}
