@@ -3,8 +3,8 @@ package dev.ashlar.protocol;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Has lmdbjava load its native library from a directory that is gone afterwards. Left alone it
@@ -15,27 +15,64 @@ public final class LmdbLibrary {
 
   private static final String EXTRACT_TO = "lmdbjava.extract.dir";
 
+  /** The same for the native part of JNR, through which lmdbjava calls LMDB. */
+  private static final String EXTRACT_JNR_TO = "jffi.extract.dir";
+
   private static boolean loaded;
+
+  /** A class that failed to initialize cannot be tried again, and would not repeat the reason. */
+  private static @Nullable EnvironmentException failure;
 
   private LmdbLibrary() {}
 
-  /** Call before anything of lmdbjava is used. Cheap when repeated; any thread. */
+  /**
+   * Call before anything of lmdbjava is used. Cheap when repeated; any thread.
+   *
+   * @throws EnvironmentException if the library cannot be unpacked or mapped
+   */
   public static synchronized void load() throws IOException {
     if (loaded) {
       return;
     }
-    Path directory = Files.createTempDirectory("ashlar-lmdb-");
+    if (failure != null) {
+      throw failure;
+    }
+    Path parent = Path.of(System.getProperty(EXTRACT_TO, System.getProperty("java.io.tmpdir")));
+    Path directory;
+    try {
+      directory = Files.createTempDirectory(parent, "ashlar-lmdb-");
+    } catch (IOException e) {
+      throw unusable(parent, e);
+    }
     System.setProperty(EXTRACT_TO, directory.toString());
+    System.getProperties().putIfAbsent(EXTRACT_JNR_TO, directory.toString());
     try {
       // Without generated stubs the library is opened only by the first call.
       Class.forName("org.lmdbjava.Meta").getMethod("version").invoke(null);
       loaded = true;
-    } catch (ReflectiveOperationException e) {
-      throw new IOException(
-          "LMDB cannot be loaded: " + Objects.requireNonNullElse(e.getCause(), e), e);
+    } catch (ReflectiveOperationException | LinkageError e) {
+      failure = unusable(parent, e);
+      throw failure;
     } finally {
       delete(directory);
     }
+  }
+
+  private static EnvironmentException unusable(Path parent, Throwable error) {
+    Throwable root = error;
+    while (root.getCause() != null) {
+      root = root.getCause();
+    }
+    return new EnvironmentException(
+        "Cannot load the LMDB library from "
+            + parent
+            + " ("
+            + root.toString().lines().findFirst().orElse("")
+            + ")",
+        "set ASHLAR_JAVA_OPTS=-D"
+            + EXTRACT_TO
+            + "=DIR to a writable directory that is not mounted noexec",
+        error);
   }
 
   private static void delete(Path directory) throws IOException {

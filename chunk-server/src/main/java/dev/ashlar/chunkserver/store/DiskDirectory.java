@@ -1,7 +1,9 @@
 package dev.ashlar.chunkserver.store;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.LmdbLibrary;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.ByteBuffer;
@@ -9,6 +11,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -17,6 +20,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Properties;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -70,8 +74,13 @@ final class DiskDirectory implements DiskHome {
 
   /** Locks a directory and reads its identity; one that is missing or empty is formatted. */
   static DiskDirectory open(Path directory, DiskStore.IoSource source) throws IOException {
-    Files.createDirectories(directory);
-    FileChannel lock = lock(directory);
+    FileChannel lock;
+    try {
+      Files.createDirectories(directory);
+      lock = lock(directory);
+    } catch (AccessDeniedException e) {
+      throw denied(directory, e);
+    }
     try {
       Identity identity =
           Files.exists(directory.resolve(IDENTITY)) ? read(directory) : format(directory);
@@ -88,6 +97,27 @@ final class DiskDirectory implements DiskHome {
     } catch (IOException | RuntimeException e) {
       lock.close();
       throw e;
+    }
+  }
+
+  private static EnvironmentException denied(Path file, @Nullable Throwable cause) {
+    return new EnvironmentException(
+        "Permission denied: " + file, "give the server's user read and write access", cause);
+  }
+
+  /** Recovery would take a file that it may not open for a damaged one. */
+  private static void requireAccess(Path folder) throws IOException {
+    if (!Files.isDirectory(folder)) {
+      return;
+    }
+    try (Stream<Path> files = Files.list(folder)) {
+      for (Path file : Stream.concat(Stream.of(folder), files).toList()) {
+        if (Files.exists(file) && !(Files.isReadable(file) && Files.isWritable(file))) {
+          throw denied(file, null);
+        }
+      }
+    } catch (AccessDeniedException e) {
+      throw denied(folder, e);
     }
   }
 
@@ -161,7 +191,12 @@ final class DiskDirectory implements DiskHome {
       text = Files.readString(directory.resolve(IDENTITY), StandardCharsets.UTF_8);
     } catch (NoSuchFileException e) {
       throw e;
+    } catch (AccessDeniedException e) {
+      throw denied(directory.resolve(IDENTITY), e);
     } catch (IOException e) {
+      if (LinuxFiles.cannotOpen(directory.resolve(IDENTITY), e) instanceof AshlarException limit) {
+        throw limit;
+      }
       throw new IOException(damaged(directory) + " (" + e.getMessage() + ")", e);
     }
     int end = text.indexOf("crc=");
@@ -320,6 +355,9 @@ final class DiskDirectory implements DiskHome {
    */
   @Override
   public boolean prepareIndex() throws IOException {
+    LmdbLibrary.load();
+    requireAccess(log());
+    requireAccess(index());
     String boot = boot();
     if (boot != null && SYNCED.equals(written())) {
       note(boot); // on media before any change of the index can be
@@ -387,10 +425,13 @@ final class DiskDirectory implements DiskHome {
   }
 
   /** The boot that the index was written in, null if that cannot be read. */
-  private @Nullable String written() {
+  private @Nullable String written() throws AshlarException {
     try {
       return Files.readString(index().resolve(BOOT), StandardCharsets.UTF_8);
     } catch (IOException e) {
+      if (LinuxFiles.cannotOpen(index().resolve(BOOT), e) instanceof AshlarException limit) {
+        throw limit;
+      }
       return null;
     }
   }

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
@@ -112,7 +113,9 @@ public final class DiskStore implements BlockStore {
   /** What the file system says may not even name the disk. */
   private static IOException named(DiskHome directory, IOException e) {
     String path = directory.path().toString();
-    return e instanceof AshlarException || String.valueOf(e.getMessage()).contains(path)
+    return e instanceof AshlarException
+            || e instanceof EnvironmentException
+            || String.valueOf(e.getMessage()).contains(path)
         ? e
         : new IOException(
             path
@@ -444,6 +447,9 @@ public final class DiskStore implements BlockStore {
     LOG.error("{}", reason.getMessage(), cause);
     failure = reason;
     queue.close(reason);
+    if (cause instanceof EnvironmentException) {
+      return reason;
+    }
     try {
       // After a failed sync the page cache may differ from media: only the log, read again, can be
       // believed.

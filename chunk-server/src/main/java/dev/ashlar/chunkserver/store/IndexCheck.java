@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store;
 
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.LmdbFile;
 import java.io.IOException;
@@ -18,12 +19,16 @@ final class IndexCheck implements LmdbFile.Visitor {
   IndexCheck() {}
 
   /** What is wrong with the index in this file: a part of a sentence; null if nothing. */
-  static @Nullable String fault(Path file) {
+  static @Nullable String fault(Path file) throws AshlarException {
     try {
       IndexCheck check = new IndexCheck();
       LmdbFile.check(file, check);
       return check.difference == 0 ? null : file + " lists other blocks by group than it has";
     } catch (IOException e) {
+      if (!(e instanceof LmdbFile.Damaged)
+          && LinuxFiles.cannotOpen(file, e) instanceof AshlarException exhausted) {
+        throw exhausted;
+      }
       return String.valueOf(e.getMessage());
     }
   }

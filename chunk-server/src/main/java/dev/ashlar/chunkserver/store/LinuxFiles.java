@@ -36,13 +36,18 @@ final class LinuxFiles {
   private static final int FALLOC_KEEP_SIZE = 1;
   private static final int FALLOC_KEEP_SIZE_AND_PUNCH_HOLE = 1 | 2;
   private static final int POSIX_FADV_DONTNEED = 4;
-  private static final int ENOMEM = 12;
-  private static final int ENFILE = 23;
-  private static final int EMFILE = 24;
-  private static final int ENOSPC = 28;
+  static final int EPERM = 1;
+  static final int EAGAIN = 11;
+  static final int ENOMEM = 12;
+  static final int EACCES = 13;
+  static final int ENODEV = 19;
+  static final int ENFILE = 23;
+  static final int EMFILE = 24;
+  static final int ENOSPC = 28;
+  static final int ENOLCK = 37;
   private static final int ENOSYS = 38;
   private static final int EOPNOTSUPP = 95;
-  private static final int EDQUOT = 122;
+  static final int EDQUOT = 122;
 
   /**
    * struct statx is the same on all machines: 256 bytes, with the number of 512-byte units on disk

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.LmdbLibrary;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,6 +17,7 @@ import org.lmdbjava.DbiFlags;
 import org.lmdbjava.Env;
 import org.lmdbjava.EnvFlags;
 import org.lmdbjava.GetOp;
+import org.lmdbjava.LmdbNativeException;
 import org.lmdbjava.SeekOp;
 import org.lmdbjava.Txn;
 
@@ -27,8 +29,13 @@ import org.lmdbjava.Txn;
 final class LmdbStore implements OrderedStore {
   static final String TABLE = "index";
 
-  /** Address space, not memory or disk: the most the index can grow to. */
-  private static final long MAP_BYTES = 1L << 40;
+  /** The least address space that is mapped beyond the index: room for one transaction. */
+  private static final long MIN_HEADROOM_BYTES = 128L << 20;
+
+  private static final long MAX_HEADROOM_BYTES = 16L << 30;
+
+  /** A disk full of large blocks has an index of about 1/2000 of its size. */
+  private static final int DISK_BYTES_PER_MAP_BYTE = 1024;
 
   private static final int MAX_READERS = 4096;
   private static final int MAX_KEY = 64;
@@ -42,8 +49,13 @@ final class LmdbStore implements OrderedStore {
   private ByteBuffer valueBuffer = ByteBuffer.allocateDirect(16 << 10);
   private @Nullable Txn<ByteBuffer> changes;
   private boolean closed;
+  private final long headroomBytes;
+  private long mapBytes;
 
-  private LmdbStore(Path directory, Env<ByteBuffer> env, Dbi<ByteBuffer> table) {
+  private LmdbStore(
+      Path directory, Env<ByteBuffer> env, Dbi<ByteBuffer> table, long headroomBytes) {
+    this.headroomBytes = headroomBytes;
+    this.mapBytes = env.info().mapSize;
     this.directory = directory;
     this.env = env;
     this.table = table;
@@ -51,11 +63,20 @@ final class LmdbStore implements OrderedStore {
 
   static LmdbStore open(Path directory) throws IOException {
     Files.createDirectories(directory);
+    long diskBytes = Files.getFileStore(directory).getTotalSpace();
+    return open(
+        directory,
+        Math.clamp(diskBytes / DISK_BYTES_PER_MAP_BYTE, MIN_HEADROOM_BYTES, MAX_HEADROOM_BYTES));
+  }
+
+  /** The map starts {@code headroomBytes} above twice the index, and grows with it. */
+  static LmdbStore open(Path directory, long headroomBytes) throws IOException {
+    long mapBytes = mapSize(directory, headroomBytes);
     LmdbLibrary.load();
     try {
       Env<ByteBuffer> env =
           Env.create()
-              .setMapSize(MAP_BYTES)
+              .setMapSize(mapBytes)
               .setMaxDbs(1)
               .setMaxReaders(MAX_READERS)
               .open(
@@ -63,9 +84,54 @@ final class LmdbStore implements OrderedStore {
                   EnvFlags.MDB_NOSYNC,
                   EnvFlags.MDB_NOTLS,
                   EnvFlags.MDB_NORDAHEAD);
-      return new LmdbStore(directory, env, env.openDbi(TABLE, DbiFlags.MDB_CREATE));
+      return new LmdbStore(directory, env, env.openDbi(TABLE, DbiFlags.MDB_CREATE), headroomBytes);
     } catch (RuntimeException e) {
-      throw new IndexException("Cannot open the index in " + directory + ": " + e.getMessage(), e);
+      throw mapFailure(directory, mapBytes, e);
+    }
+  }
+
+  private static long mapSize(Path directory, long headroomBytes) {
+    return Math.ceilDiv(2 * fileBytes(directory) + headroomBytes, 1 << 20) << 20;
+  }
+
+  private static long fileBytes(Path directory) {
+    return directory.resolve("data.mdb").toFile().length();
+  }
+
+  private static IOException mapFailure(Path directory, long mapBytes, RuntimeException e) {
+    String problem = "Cannot open the index in " + directory + ": " + e.getMessage();
+    String remedy =
+        switch (e instanceof LmdbNativeException n ? n.getResultCode() : 0) {
+          case LinuxFiles.ENOMEM, LinuxFiles.EAGAIN ->
+              "raise the address space limit (ulimit -v, LimitAS); the index maps "
+                  + (mapBytes >> 20)
+                  + " MiB";
+          case LinuxFiles.EMFILE, LinuxFiles.ENFILE -> "raise the open file limit (ulimit -n)";
+          case LinuxFiles.EPERM, LinuxFiles.EACCES ->
+              "give the server's user access to the directory";
+          case LinuxFiles.ENOSPC, LinuxFiles.EDQUOT -> "free some space on the file system";
+          case LinuxFiles.ENODEV, LinuxFiles.ENOLCK -> "use a file system with mmap and file locks";
+          default -> null;
+        };
+    return remedy == null
+        ? new IndexException(problem, e)
+        : new EnvironmentException(problem, remedy, e);
+  }
+
+  /** Remaps between transactions, once half of the headroom is used up. */
+  private void growMap() throws IOException {
+    if (mapBytes - bytes() >= headroomBytes / 2 || use.getReadHoldCount() > 0) {
+      return;
+    }
+    use.writeLock().lock();
+    try {
+      mapBytes = mapSize(directory, headroomBytes);
+      env.setMapSize(mapBytes);
+    } catch (RuntimeException e) {
+      close(); // LMDB has already dropped the old map
+      throw mapFailure(directory, mapBytes, e);
+    } finally {
+      use.writeLock().unlock();
     }
   }
 
@@ -141,7 +207,7 @@ final class LmdbStore implements OrderedStore {
 
   @Override
   public long bytes() {
-    return directory.resolve("data.mdb").toFile().length();
+    return fileBytes(directory);
   }
 
   @Override
@@ -164,6 +230,7 @@ final class LmdbStore implements OrderedStore {
       if (closed) {
         throw new IndexException("The index in " + directory + " is closed", null);
       }
+      growMap();
       txn = env.txnWrite();
       changes = txn;
     }
