@@ -38,6 +38,9 @@ final class Compactor {
 
   private static final long MOST_SPARE_BYTES = 64L << 20;
 
+  /** Without hole punching, the active segment is closed early to free at least this much. */
+  private static final long ROLL_WASTE_BYTES = 4L << 20;
+
   /** So many disks may share a file system, and take turns there when room is short. */
   private static final int TURNS = 16;
 
@@ -139,9 +142,15 @@ final class Compactor {
       long live = left(s);
       long waste = state.space.allocated(s.id()) - live;
       boolean idle = !state.log.isActive(s.id());
-      if (idle && waste > mostWaste && waste > (tight ? live / 8 : live) && mayBegin(s)) {
+      if (idle && waste > mostWaste && waste > toleratedWaste(live, tight) && mayBegin(s)) {
         most = s;
         mostWaste = waste;
+      } else if (!idle
+          && !core.punching()
+          && waste > Math.max(live, ROLL_WASTE_BYTES)
+          && fits(s)
+          && roll()) {
+        return true;
       } else if (unswept.remove(s.id()) && waste > live / 4) {
         start(s, true);
         return true;
@@ -152,6 +161,25 @@ final class Compactor {
     }
     start(most, false);
     return true;
+  }
+
+  private long toleratedWaste(long live, boolean tight) {
+    if (core.punching()) {
+      return tight ? live / 8 : live;
+    }
+    return tight ? live / 16 : live / 4;
+  }
+
+  /** Closes the active segment so that it can be compacted. Returns false if that must wait. */
+  private boolean roll() throws IOException {
+    try {
+      state.log.roll();
+      core.sync();
+      return true;
+    } catch (AshlarException e) {
+      LOG.debug("Cannot start a new segment now", e);
+      return false;
+    }
   }
 
   /** What a segment still has. */

@@ -21,6 +21,11 @@ public interface DiskIo extends AutoCloseable {
 
   void syncDirectory() throws IOException;
 
+  /** False if only deleting a whole file reliably frees space. */
+  default boolean holesFreeSpace() {
+    return true;
+  }
+
   /** Bytes of the whole file system. */
   long totalBytes() throws IOException;
 

@@ -28,6 +28,7 @@ final class RealDiskIo implements DiskIo {
 
   private final Path directory;
   private final FileStore space;
+  private final boolean holesFreeSpace;
   private final DirectAppender.Memory memory = new DirectAppender.Memory();
   private final OpenReaders readers = new OpenReaders(OPEN_READERS);
   private boolean direct = true;
@@ -42,6 +43,8 @@ final class RealDiskIo implements DiskIo {
   RealDiskIo(Path directory) throws IOException {
     this.directory = directory;
     this.space = Files.getFileStore(directory);
+    // Btrfs frees an extent only when all of it is punched, yet reports the file as smaller.
+    this.holesFreeSpace = !Mount.of(directory).type().equals("btrfs");
     this.names = LinuxFiles.open(directory, StandardOpenOption.READ);
   }
 
@@ -101,6 +104,11 @@ final class RealDiskIo implements DiskIo {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     }
+  }
+
+  @Override
+  public boolean holesFreeSpace() {
+    return holesFreeSpace;
   }
 
   @Override

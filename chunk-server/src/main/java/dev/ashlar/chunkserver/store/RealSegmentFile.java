@@ -69,6 +69,9 @@ final class RealSegmentFile implements SegmentFile {
   @Override
   public long allocated() throws IOException {
     long size = size();
+    if (!owner.holesFreeSpace()) {
+      return size;
+    }
     long behind = Math.max(0, reserved - (size + 4095) / 4096 * 4096);
     return Math.max(0, LinuxFiles.allocated(path, size + behind) - behind);
   }

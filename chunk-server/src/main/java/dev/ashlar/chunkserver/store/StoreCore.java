@@ -70,6 +70,7 @@ final class StoreCore {
    */
   static StoreCore recover(StoreState state, DiskIo io, DiskOptions options) throws IOException {
     StoreCore core = new StoreCore(state, options);
+    core.punching = io.holesFreeSpace();
     new Recovery(state, io).run(core);
     core.indexed = state.log.tail();
     return core;
@@ -392,6 +393,11 @@ final class StoreCore {
     if (!extents.isEmpty()) {
       retire(new Retired.Bytes(extents));
     }
+  }
+
+  /** Whether dead bytes are freed by punching holes, and not only by compaction. */
+  boolean punching() {
+    return punching;
   }
 
   private boolean punch() throws IOException {
