@@ -7,6 +7,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.DiskHold;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
@@ -94,6 +95,8 @@ final class Readiness {
     int tolerated =
         Policy.parse(settings.policy()).width() - Policy.parse(settings.policy()).minimumBlocks();
     boolean writable = s.groups().stream().anyMatch(g -> g.missing() <= tolerated);
-    return writable ? "" : "no placement group is writable";
+    // The cluster has to stay up, so that the operator can mount or accept the disks.
+    boolean held = s.disks().stream().anyMatch(d -> d.error().startsWith(DiskHold.PREFIX));
+    return writable || held ? "" : "no placement group is writable";
   }
 }

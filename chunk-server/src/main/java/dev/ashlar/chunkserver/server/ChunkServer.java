@@ -3,7 +3,9 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -32,8 +34,6 @@ public final class ChunkServer implements AutoCloseable {
   /** Blocks that wait to be re-read after a failed read; others are found by the scrub. */
   private static final int SUSPECTS = 256;
 
-  private static final int FEATURE_LEVEL = 2;
-
   private final ChunkServerConfig config;
   private final World world;
   private final long boot;
@@ -61,6 +61,8 @@ public final class ChunkServer implements AutoCloseable {
 
   /** The disks in the heartbeat that is being answered; belongs to the link's thread. */
   private List<DiskReport> reported = List.of();
+
+  private List<BlankDisk> reportedBlank = List.of();
 
   private volatile @Nullable List<DiskReport> lastReports;
   private volatile @Nullable RpcHandler handler;
@@ -107,7 +109,7 @@ public final class ChunkServer implements AutoCloseable {
       Outside.Sender probes = outside.servers(config.name());
       own(probes);
       prober = new PeerProber(probes);
-      disks = Disks.open(config.name(), config.disks(), outside::open, world);
+      disks = Disks.open(config.name(), config.disks(), outside::inspect, outside::open, world);
       openDisks = disks;
       ClientLoad load = new ClientLoad(world::nanoTime);
       Throttle throttle =
@@ -140,7 +142,11 @@ public final class ChunkServer implements AutoCloseable {
       l.start();
       started = true;
       LOG.info(
-          "Chunk server {} serves {} disks at {}", config.name(), disks.all().size(), advertised());
+          "Chunk server {} serves {} disks at {}; {} blank paths wait for the leader",
+          config.name(),
+          disks.all().size(),
+          advertised(),
+          disks.blank().size());
     } finally {
       if (!started) {
         close();
@@ -234,6 +240,7 @@ public final class ChunkServer implements AutoCloseable {
   private MasterRequest.Heartbeat heartbeat(Outbox.Batch batch) {
     mind();
     minders.forEach(DiskMinder::watch);
+    reportedBlank = disks.blank();
     reported = disks.reports();
     return new MasterRequest.Heartbeat(
         config.name(),
@@ -247,16 +254,17 @@ public final class ChunkServer implements AutoCloseable {
         ++beats,
         tasks.open(),
         startedMs,
-        FEATURE_LEVEL,
+        FeatureLevel.LATEST,
         config.host(),
-        List.of(),
+        reportedBlank,
         prober.takeResults());
   }
 
-  /** On the link's thread: nothing here waits. */
+  /** On the link's thread: waits only for new disks, briefly. */
   private void obey(MasterReply.Orders orders) {
     long before = disks.cluster();
     disks.join(orders.cluster());
+    boolean formatted = disks.format(reportedBlank, orders.held(), world);
     for (ServedDisk d : disks.all()) {
       if (d.fresh()) {
         chore(joining, d.id(), d::adopt);
@@ -274,7 +282,7 @@ public final class ChunkServer implements AutoCloseable {
     for (long disk : orders.wanted()) {
       report(disk);
     }
-    if (disks.cluster() != before) {
+    if (disks.cluster() != before || formatted) {
       nudge(); // disks of another cluster are not to be counted on
     }
   }

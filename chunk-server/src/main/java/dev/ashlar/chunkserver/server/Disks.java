@@ -3,8 +3,11 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.BlankDisk;
+import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -17,14 +20,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The disks of a server. A configured directory that is missing or empty when the server starts
- * becomes a new disk; while the server runs nothing is ever formatted: a directory that vanishes
- * may be a mount that went away, and what would be formatted then is the wrong file system. So a
- * vanished disk is reported as failed until the next start. Thread-safe.
+ * becomes a new disk once the leader agrees ({@link FormatGate}). A disk that vanishes later is
+ * reported as failed until the next start, and its path is never formatted. Thread-safe.
  */
 final class Disks implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Disks.class);
@@ -45,6 +48,9 @@ final class Disks implements AutoCloseable {
   private static final Duration KNOWN_LIMIT = Duration.ofSeconds(15);
 
   private static final Duration END_LIMIT = Duration.ofSeconds(10);
+
+  /** Longest delay of a heartbeat for disks that are being formatted. */
+  private static final Duration FORMAT_LIMIT = Duration.ofSeconds(4);
 
   private final long waiting;
 
@@ -70,40 +76,60 @@ final class Disks implements AutoCloseable {
     private final DiskDir dir;
     private final CompletableFuture<BlockStore> store = new CompletableFuture<>();
     private volatile long disk;
+    private final FormatGate gate;
+
+    /** Done once the start need not wait for it any more: it is open, failed or blank. */
+    private final CompletableFuture<Boolean> started = new CompletableFuture<>();
+
+    /** Done once it is in service or has failed. */
+    private final CompletableFuture<Boolean> finished = new CompletableFuture<>();
 
     /** Why it is not served though it could be opened. */
     private volatile String refused = "";
 
-    Opening(DiskDir dir) {
+    Opening(DiskDir dir, FormatGate gate) {
+      this.gate = gate;
       this.dir = dir;
     }
 
     void run(Opener opener) {
       try {
-        store.complete(opener.open(dir, id -> disk = id));
+        if (gate.pass(() -> started.complete(true))) {
+          store.complete(opener.open(dir, id -> disk = id));
+        }
       } catch (Throwable e) {
         store.completeExceptionally(e); // whoever waits says so
       }
+      started.complete(true);
     }
 
     boolean failed() {
       return store.isCompletedExceptionally() || !refused.isEmpty();
     }
 
+    /** The disk is intact and returns once the machine is fixed: it is away, not lost. */
+    boolean blockedByEnvironment() {
+      return store.isCompletedExceptionally()
+          && (store.exceptionNow() instanceof EnvironmentException
+              || store.exceptionNow() instanceof AshlarException e && e.code() == ErrorCode.RETRY);
+    }
+
+    @Nullable BlankDisk blank() {
+      return disk == 0 && !failed() ? gate.report() : null;
+    }
+
     DiskReport report() {
-      return new DiskReport(
-          disk,
-          dir.path().toString(),
-          failed() ? DiskState.FAILED : DiskState.OPENING,
-          0,
-          0,
-          0,
-          0,
-          !refused.isEmpty()
-              ? refused
-              : failed()
-                  ? String.valueOf(store.exceptionNow().getMessage())
-                  : "is being opened since the server started");
+      DiskState state = failed() && !blockedByEnvironment() ? DiskState.FAILED : DiskState.OPENING;
+      return new DiskReport(disk, dir.path().toString(), state, 0, 0, 0, 0, description());
+    }
+
+    private String description() {
+      if (failed()) {
+        return refused.isEmpty() ? String.valueOf(store.exceptionNow().getMessage()) : refused;
+      }
+      return blank() == null
+          ? "is being opened"
+          : "is blank and waits for the leader's consent to be formatted";
     }
   }
 
@@ -117,12 +143,19 @@ final class Disks implements AutoCloseable {
    *
    * @throws IOException if none can be opened
    */
-  static Disks open(String server, List<DiskDir> dirs, Opener opener, World world)
+  static Disks open(
+      String server, List<DiskDir> dirs, FormatGate.Inspector inspector, Opener opener, World world)
       throws IOException {
-    return open(server, dirs, opener, OPEN_LIMIT, world);
+    return open(server, dirs, inspector, opener, OPEN_LIMIT, world);
   }
 
-  static Disks open(String server, List<DiskDir> dirs, Opener opener, Duration limit, World world)
+  static Disks open(
+      String server,
+      List<DiskDir> dirs,
+      FormatGate.Inspector inspector,
+      Opener opener,
+      Duration limit,
+      World world)
       throws IOException {
     long beganNs = world.nanoTime();
     Disks disks =
@@ -130,7 +163,7 @@ final class Disks implements AutoCloseable {
             Math.clamp(
                 Runtime.getRuntime().maxMemory() / 16 / dirs.size(), WAITING_LEAST, WAITING_MOST));
     for (DiskDir dir : dirs) {
-      Opening opening = new Opening(dir);
+      Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
       disks.openings.add(opening);
       var _ = world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(opener));
     }
@@ -145,6 +178,7 @@ final class Disks implements AutoCloseable {
             server,
             opening.dir.path());
       } catch (InterruptedException e) {
+        disks.close();
         Thread.currentThread().interrupt();
         throw new IOException(
             "Interrupted while the disks of chunk server " + server + " were opened", e);
@@ -156,11 +190,18 @@ final class Disks implements AutoCloseable {
             } else {
               LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), why);
             }
+            opening.finished.complete(true);
           });
     }
     // In this order: one that opens now is among the disks before it leaves the openings.
-    if (disks.openings.stream().allMatch(Opening::failed) && disks.disks.isEmpty()) {
-      Throwable first = disks.openings.getFirst().store.exceptionNow();
+    if (disks.openings.stream().allMatch(o -> o.failed() || o.gate.unwritable())
+        && disks.disks.isEmpty()) {
+      disks.close();
+      Opening opening = disks.openings.getFirst();
+      Throwable first =
+          opening.failed()
+              ? opening.store.exceptionNow()
+              : new IOException("no permission to write to " + opening.dir.path());
       throw new IOException(
           "Chunk server " + server + " has no disk that works: " + first.getMessage(), first);
     }
@@ -173,7 +214,7 @@ final class Disks implements AutoCloseable {
       Duration most = opening.disk == 0 || limit.compareTo(KNOWN_LIMIT) < 0 ? limit : KNOWN_LIMIT;
       long left = beganNs + most.toNanos() - world.nanoTime();
       try {
-        var _ = world.await(opening.store, Math.clamp(left, 0, KNOWN_LIMIT.toNanos()));
+        var _ = world.await(opening.started, Math.clamp(left, 0, KNOWN_LIMIT.toNanos()));
         return;
       } catch (TimeoutException e) {
         if (left <= KNOWN_LIMIT.toNanos()) {
@@ -205,6 +246,50 @@ final class Disks implements AutoCloseable {
     disks.add(disk);
     openings.remove(opening);
     LOG.info("Disk {} in {} is served", disk.id(), disk.path());
+  }
+
+  /** Paths that wait for consent. Ask before {@link #reports}, so that none is missing in both. */
+  List<BlankDisk> blank() {
+    List<BlankDisk> paths = new ArrayList<>();
+    for (Opening opening : openings) {
+      BlankDisk path = opening.blank();
+      if (path != null) {
+        paths.add(path);
+      }
+    }
+    return paths;
+  }
+
+  /**
+   * Formats the reported paths that the leader did not hold back. Waits briefly, so that the next
+   * heartbeat has all of them and the first placement groups are not made from a few.
+   *
+   * @return whether there were any
+   */
+  boolean format(List<BlankDisk> reported, List<DiskHold> holds, World world) {
+    List<CompletableFuture<?>> formats = new ArrayList<>();
+    for (BlankDisk blank : reported) {
+      for (Opening opening : openings) {
+        if (opening.dir.path().toString().equals(blank.path())
+            && opening.gate.answer(blank, holds)) {
+          formats.add(opening.finished);
+        }
+      }
+    }
+    if (formats.isEmpty()) {
+      return false;
+    }
+    try {
+      var _ =
+          world.await(
+              CompletableFuture.allOf(formats.toArray(CompletableFuture<?>[]::new)),
+              FORMAT_LIMIT.toNanos());
+    } catch (ExecutionException | TimeoutException e) {
+      LOG.debug("Formatting continues in the background", e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return true;
   }
 
   /** Those in service, in the order in which they came: more may follow. */
@@ -291,7 +376,7 @@ final class Disks implements AutoCloseable {
   List<DiskReport> reports() {
     List<DiskReport> reports = new ArrayList<>();
     for (Opening o : openings) {
-      if (o.disk != 0 && !o.failed()) {
+      if (o.disk != 0 && (!o.failed() || o.blockedByEnvironment())) {
         reports.add(o.report());
       }
     }
@@ -319,6 +404,7 @@ final class Disks implements AutoCloseable {
    */
   synchronized void end(String server, World world) {
     closed = true;
+    openings.forEach(o -> o.gate.close());
     List<World.Running> ends = new ArrayList<>();
     for (ServedDisk d : disks) {
       ends.add(world.start(server + "-end-" + d.id(), d.store()::end));
@@ -332,6 +418,7 @@ final class Disks implements AutoCloseable {
   @Override
   public synchronized void close() {
     closed = true;
+    openings.forEach(o -> o.gate.close());
     disks.forEach(d -> d.store().close());
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.BlankPath;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.rpc.RpcHandler;
@@ -8,6 +9,7 @@ import dev.ashlar.protocol.rpc.RpcSender;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** All that a chunk server has to do with: clocks, network, disks. Thread-safe. */
 public interface Outside {
@@ -46,4 +48,9 @@ public interface Outside {
    * @param known takes the disk's id as soon as that is known, before the long part
    */
   BlockStore open(DiskDir dir, LongConsumer known) throws IOException;
+
+  /** Null unless the path is blank, so that opening it needs the consent of the leader. */
+  default @Nullable BlankPath inspect(DiskDir dir) throws IOException {
+    return null;
+  }
 }

@@ -1,10 +1,12 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.BlankPath;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskHome;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.DiskStore;
+import dev.ashlar.protocol.LmdbLibrary;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Message;
@@ -81,5 +83,11 @@ final class RealOutside implements Outside {
     long total = Files.getFileStore(dir.path()).getTotalSpace();
     DiskOptions options = DiskOptions.of(total).withCapacity(dir.capacityBytes());
     return DiskStore.open(home, options, world());
+  }
+
+  @Override
+  public @Nullable BlankPath inspect(DiskDir dir) throws IOException {
+    LmdbLibrary.load(); // fails the start now, not when the leader has answered
+    return BlankPath.inspect(dir.path());
   }
 }

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -43,7 +44,7 @@ final class DiskDirectory implements DiskHome {
   /** Fresh file systems of some kinds have it; only root can look inside. */
   private static final String LOST_AND_FOUND = "lost+found";
 
-  private static final String IDENTITY = "disk.identity";
+  static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
   private static final String LOG = "log";
@@ -153,8 +154,31 @@ final class DiskDirectory implements DiskHome {
     return identity;
   }
 
-  /** Only what an interrupted format leaves may be there. */
+  /** Whether {@link #open} would format this path. Writes nothing. */
+  static boolean isBlank(Path directory) throws IOException {
+    if (Files.notExists(directory, LinkOption.NOFOLLOW_LINKS)) {
+      return Files.isDirectory(Mount.nearestExisting(directory));
+    }
+    return Files.isDirectory(directory)
+        && Files.isReadable(directory)
+        && firstEntry(directory) == null;
+  }
+
   private static void requireEmpty(Path directory) throws IOException {
+    String name = firstEntry(directory);
+    if (name != null) {
+      throw new IOException(
+          directory
+              + " is not an Ashlar disk (it has no "
+              + IDENTITY
+              + ") and not empty (it has "
+              + name
+              + "): choose an empty directory, or restore the file");
+    }
+  }
+
+  /** An entry other than the leftovers of an interrupted format, null if there is none. */
+  private static @Nullable String firstEntry(Path directory) throws IOException {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
@@ -164,16 +188,11 @@ final class DiskDirectory implements DiskHome {
                 || name.equals(IDENTITY + ".new")
                 || (name.equals(LOG) || name.equals(INDEX)) && isEmptyFolder(file);
         if (!ours) {
-          throw new IOException(
-              directory
-                  + " is no disk of Ashlar (it has no "
-                  + IDENTITY
-                  + ") and not empty (it has "
-                  + name
-                  + "): choose an empty directory, or restore the file");
+          return name;
         }
       }
     }
+    return null;
   }
 
   private static boolean isEmptyFolder(Path folder) throws IOException {

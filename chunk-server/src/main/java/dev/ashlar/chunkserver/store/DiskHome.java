@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
@@ -15,6 +16,11 @@ public interface DiskHome extends AutoCloseable {
    */
   static DiskHome of(Path directory) throws IOException {
     return DiskDirectory.open(directory, RealDiskIo::new);
+  }
+
+  /** Whether a directory holds a disk. */
+  static boolean exists(Path directory) {
+    return Files.exists(directory.resolve(DiskDirectory.IDENTITY));
   }
 
   /** For people, and for what is kept beside the disk. */

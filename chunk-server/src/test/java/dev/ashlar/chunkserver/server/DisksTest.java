@@ -52,7 +52,13 @@ class DisksTest {
           return store(d);
         };
     try (Disks disks =
-        Disks.open("s", List.of(hangs, good), opener, Duration.ofSeconds(3), RealWorld.INSTANCE)) {
+        Disks.open(
+            "s",
+            List.of(hangs, good),
+            _ -> null,
+            opener,
+            Duration.ofSeconds(3),
+            RealWorld.INSTANCE)) {
       assertEquals(1, disks.all().size());
       assertEquals(good.path(), disks.all().getFirst().path());
       assertEquals(
@@ -121,7 +127,8 @@ class DisksTest {
         copy.path().resolve("disk.identity"),
         StandardCopyOption.REPLACE_EXISTING);
     try (Disks disks =
-        Disks.open("s", List.of(original, copy), (d, _) -> store(d), RealWorld.INSTANCE)) {
+        Disks.open(
+            "s", List.of(original, copy), _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
       assertEquals(1, disks.all().size());
       assertEquals(1, disks.reports().size());
       assertEquals(2, disks.everything().size());
@@ -146,7 +153,7 @@ class DisksTest {
                         await(hung);
                       }
                     });
-    Disks disks = Disks.open("s", List.of(hangs, good), opener, RealWorld.INSTANCE);
+    Disks disks = Disks.open("s", List.of(hangs, good), _ -> null, opener, RealWorld.INSTANCE);
     Path boot = good.path().resolve("index/boot");
     assertNotEquals("synced", Files.readString(boot));
     Thread ending = Thread.ofPlatform().start(() -> disks.end("s", RealWorld.INSTANCE));
@@ -171,7 +178,7 @@ class DisksTest {
                       throw new IOException("simulated: the identity cannot be written");
                     }));
     DiskDir fresh = new DiskDir(dir.resolve("fresh"), 0);
-    try (Disks disks = Disks.open("s", List.of(fresh), opener, RealWorld.INSTANCE)) {
+    try (Disks disks = Disks.open("s", List.of(fresh), _ -> null, opener, RealWorld.INSTANCE)) {
       disks.join(5);
       assertEquals(5, disks.cluster());
     }

@@ -78,7 +78,8 @@ final class ServerFixture implements AutoCloseable {
       throws InterruptedException {
     servers.add(server);
     master.heartbeat(
-        config.name(), h -> h.address().equals(server.advertised()) && server.connected());
+        config.name(),
+        h -> h.address().equals(server.advertised()) && server.connected() && h.blank().isEmpty());
     return server;
   }
 

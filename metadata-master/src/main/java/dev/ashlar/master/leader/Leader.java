@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
@@ -50,6 +51,7 @@ public final class Leader {
   private final TaskBoard board;
   private final Signing signing;
   private final RollbackGuard rollback;
+  private final DiskAdmission admission;
   private final Leases leases;
   private final Reports reports;
   private final Healing healing;
@@ -97,6 +99,8 @@ public final class Leader {
     leases = new Leases(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
     rollback = new RollbackGuard(metadata, liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
+    admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
+    health.register(admission::healthReasons);
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing = new Healing(metadata, liveness, board, strays, signing, clock, poke);
@@ -123,6 +127,10 @@ public final class Leader {
 
   public Leases leases() {
     return leases;
+  }
+
+  public DiskAdmission admission() {
+    return admission;
   }
 
   public Reports reports() {
@@ -181,11 +189,13 @@ public final class Leader {
     rollback.inspect(h);
     Topology topology = metadata.topology();
     liveness.topology(topology);
-    Liveness.Heard heard = liveness.heard(h);
+    Liveness.Heard heard = liveness.heard(admission.withAbsentDisks(h, topology));
     if (heard.restarted()) {
       board.restarted(h.server());
     }
-    heard.commands().forEach(this::proposeOnce);
+    if (!DiskAdmission.isFormatting(h, topology)) {
+      heard.commands().forEach(this::proposeOnce);
+    }
     reports.doubt(h.bad());
     h.results().forEach(board::result);
     board.listed(h.server(), h.beat(), h.tasks());
@@ -198,7 +208,8 @@ public final class Leader {
             masters,
             wallMs.getAsLong())
         .withStamp(rollback.stamp())
-        .withProbes(liveness.probes(h.server(), h.probed()));
+        .withProbes(liveness.probes(h.server(), h.probed()))
+        .withHeld(admission.review(h, topology));
   }
 
   private List<String> masters() {

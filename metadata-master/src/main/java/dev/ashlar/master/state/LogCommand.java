@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.table.DiskSite;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -68,6 +69,10 @@ public sealed interface LogCommand {
    */
   @Tag(5)
   record SetDiskState(long disk, DiskState state) implements LogCommand {}
+
+  /** Replaces what is remembered of a disk path. */
+  @Tag(1300)
+  record SetDiskSite(DiskSite site) implements LogCommand {}
 
   /** A new placement group; its id is the next free one. */
   @Tag(6)

@@ -15,6 +15,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
@@ -118,6 +119,10 @@ public final class MetadataState {
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);
+      case LogCommand.SetDiskSite m -> {
+        c.requireLevel(FeatureLevel.EXTENTS, "Recording a mount point");
+        c.put(m.site().key(), m.site());
+      }
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
       case LogCommand.CreateGroup m -> groups.create(m);

@@ -31,6 +31,8 @@ public final class Keys {
     GROUPS(10),
     GROUP_COUNTS(11),
     DISKS(12),
+    /** (hash of server and path). */
+    DISK_SITES(75),
     SERVERS(13),
     LEASES(14),
     LEASE_EPOCHS(15),

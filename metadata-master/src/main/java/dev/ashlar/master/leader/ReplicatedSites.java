@@ -1,0 +1,29 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.disks.DiskAdmission;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.DiskSite;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps disk sites in the replicated state, from feature level 2 on. */
+record ReplicatedSites(Metadata metadata, Consumer<LogCommand> proposer)
+    implements DiskAdmission.SiteStore {
+  @Override
+  public @Nullable DiskSite get(String server, String path) {
+    return metadata
+        .read(txn ->
+            Optional.ofNullable(new Tables(txn).get(DiskSite.class, DiskSite.key(server, path))))
+        .orElse(null);
+  }
+
+  @Override
+  public void put(DiskSite site) {
+    if (metadata.level() >= FeatureLevel.EXTENTS) {
+      proposer.accept(new LogCommand.SetDiskSite(site));
+    }
+  }
+}
