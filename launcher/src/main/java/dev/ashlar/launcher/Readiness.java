@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +25,11 @@ final class Readiness {
   private static final Duration MASTER_PATIENCE = Duration.ofSeconds(2);
   private static final long POLL_MS = 150;
 
+  private static final String HELD = "Disks are held back: ";
+
+  /** A hold that only waited for other servers ends within this many looks. */
+  private static final int HELD_LOOKS = 30;
+
   private Readiness() {}
 
   /**
@@ -36,10 +42,15 @@ final class Readiness {
     try (AshlarFileSystem fs =
         AshlarFileSystem.connect(
             ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_PATIENCE))) {
+      int heldLooks = 0;
       while (true) {
         String missing = look(fs, settings, (System.nanoTime() - start) / 1_000_000);
         if (missing.isEmpty()) {
           return;
+        }
+        heldLooks = missing.startsWith(HELD) ? heldLooks + 1 : 0;
+        if (heldLooks > HELD_LOOKS) {
+          throw new FailedException(missing);
         }
         String ended = dead.get();
         if (!ended.isEmpty()) {
@@ -92,11 +103,17 @@ final class Readiness {
     if (!absent.isEmpty()) {
       return "no response from " + String.join(", ", absent);
     }
+    List<String> held =
+        s.disks().stream()
+            .filter(d -> d.error().startsWith(DiskHold.PREFIX))
+            .map(d -> "\n  " + d.path() + " is " + d.error())
+            .toList();
+    if (!held.isEmpty()) {
+      return HELD + held.size() + String.join("", held);
+    }
     int tolerated =
         Policy.parse(settings.policy()).width() - Policy.parse(settings.policy()).minimumBlocks();
     boolean writable = s.groups().stream().anyMatch(g -> g.missing() <= tolerated);
-    // The cluster has to stay up, so that the operator can mount or accept the disks.
-    boolean held = s.disks().stream().anyMatch(d -> d.error().startsWith(DiskHold.PREFIX));
-    return writable || held ? "" : "no placement group is writable";
+    return writable ? "" : "no placement group is writable";
   }
 }

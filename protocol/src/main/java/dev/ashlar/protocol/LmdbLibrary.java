@@ -21,7 +21,7 @@ public final class LmdbLibrary {
   private static boolean loaded;
 
   /** A class that failed to initialize cannot be tried again, and would not repeat the reason. */
-  private static @Nullable EnvironmentException failure;
+  private static @Nullable String failure;
 
   private LmdbLibrary() {}
 
@@ -35,14 +35,14 @@ public final class LmdbLibrary {
       return;
     }
     if (failure != null) {
-      throw failure;
+      throw unusable(failure, null);
     }
     Path parent = Path.of(System.getProperty(EXTRACT_TO, System.getProperty("java.io.tmpdir")));
     Path directory;
     try {
       directory = Files.createTempDirectory(parent, "ashlar-lmdb-");
     } catch (IOException e) {
-      throw unusable(parent, e);
+      throw unusable(describe(parent, e), e);
     }
     System.setProperty(EXTRACT_TO, directory.toString());
     System.getProperties().putIfAbsent(EXTRACT_JNR_TO, directory.toString());
@@ -51,24 +51,28 @@ public final class LmdbLibrary {
       Class.forName("org.lmdbjava.Meta").getMethod("version").invoke(null);
       loaded = true;
     } catch (ReflectiveOperationException | LinkageError e) {
-      failure = unusable(parent, e);
-      throw failure;
+      failure = describe(parent, e);
+      throw unusable(failure, e);
     } finally {
       delete(directory);
     }
   }
 
-  private static EnvironmentException unusable(Path parent, Throwable error) {
+  private static String describe(Path parent, Throwable error) {
     Throwable root = error;
     while (root.getCause() != null) {
       root = root.getCause();
     }
+    return "Cannot load the LMDB library from "
+        + parent
+        + " ("
+        + root.toString().lines().findFirst().orElse("")
+        + ")";
+  }
+
+  private static EnvironmentException unusable(String problem, @Nullable Throwable error) {
     return new EnvironmentException(
-        "Cannot load the LMDB library from "
-            + parent
-            + " ("
-            + root.toString().lines().findFirst().orElse("")
-            + ")",
+        problem,
         "set ASHLAR_JAVA_OPTS=-D"
             + EXTRACT_TO
             + "=DIR to a writable directory that is not mounted noexec",

@@ -118,9 +118,10 @@ final class LmdbStore implements OrderedStore {
         : new EnvironmentException(problem, remedy, e);
   }
 
-  /** Remaps between transactions, once half of the headroom is used up. */
+  /** Remaps between transactions, well before the map is full. */
   private void growMap() throws IOException {
-    if (mapBytes - bytes() >= headroomBytes / 2 || use.getReadHoldCount() > 0) {
+    long used = bytes();
+    if (mapBytes - used >= (used + headroomBytes) / 2 || use.getReadHoldCount() > 0) {
       return;
     }
     use.writeLock().lock();

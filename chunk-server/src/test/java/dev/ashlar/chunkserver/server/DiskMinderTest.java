@@ -101,7 +101,7 @@ class DiskMinderTest {
     AtomicLong busy = new AtomicLong();
     DiskDir path = new DiskDir(dir.resolve("d"), 0);
     Disks.Opener opener = (d, _) -> with(store(d), Map.of("busyNs", busy::get));
-    try (Disks disks = Disks.open("test", List.of(path), opener, RealWorld.INSTANCE)) {
+    try (Disks disks = Disks.open("test", List.of(path), _ -> null, opener, RealWorld.INSTANCE)) {
       ServedDisk disk = disks.all().getFirst();
       DiskMinder minder = minder(disk);
       busy.set(TIMING.diskHang().toNanos());

@@ -107,6 +107,7 @@ class DisksTest {
                   return DiskStore.open(home, DiskOptions.DEFAULTS, real.world());
                 }));
     try (ServerFixture f = new ServerFixture(dir)) {
+      DiskHome.of(f.disk("s", 0)).close();
       f.servers.add(ChunkServer.start(f.config("s", 1), outside));
       DiskReport opening = f.master.heartbeat("s", h -> h.disks().size() == 1).disks().getFirst();
       assertEquals(DiskState.OPENING, opening.state());

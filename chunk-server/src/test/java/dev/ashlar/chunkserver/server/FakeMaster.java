@@ -4,6 +4,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.TokenSigner;
+import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterReply.TokenKey;
@@ -47,6 +48,8 @@ final class FakeMaster implements AutoCloseable {
   private long cluster = CLUSTER;
   private String leader = "";
   private int refused;
+  volatile List<DiskHold> held = List.of();
+  volatile byte[] stamp = new byte[0];
   private long nextTask;
 
   FakeMaster() throws IOException {
@@ -117,12 +120,14 @@ final class FakeMaster implements AutoCloseable {
     long[] disks = wanted.stream().mapToLong(Long::longValue).toArray();
     wanted.clear();
     return new MasterReply.Orders(
-        cluster,
-        List.of(new TokenKey(1, secret)),
-        mine == null ? List.of() : mine,
-        disks,
-        List.of(),
-        0);
+            cluster,
+            List.of(new TokenKey(1, secret)),
+            mine == null ? List.of() : mine,
+            disks,
+            List.of(),
+            0)
+        .withHeld(held)
+        .withStamp(stamp);
   }
 
   synchronized void cluster(long id) {

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -109,6 +110,23 @@ class SpaceTest {
       assertTrue(o.reserveBytes() <= total / 8, o::toString);
     }
     assertEquals(DiskOptions.DEFAULTS, DiskOptions.of(1L << 40));
+  }
+
+  @Test
+  void withoutPunchingTheActiveSegmentIsCompactedToo() throws IOException {
+    faults.punching = false;
+    try (DiskStore store =
+        DiskStore.open(
+            dir.resolve("d"),
+            DiskOptions.DEFAULTS,
+            path -> new FaultyIo(new RealDiskIo(path), faults))) {
+      for (int i = 0; i < 16; i++) {
+        put(store, key(i), random(i, BLOCK));
+      }
+      get(store.delete(IntStream.range(1, 16).mapToObj(SpaceTest::key).toList()));
+      Until.holds(() -> onDiskBelow(2L * BLOCK));
+      assertArrayEquals(random(0, BLOCK), read(store, key(0)));
+    }
   }
 
   @Test

@@ -1,0 +1,113 @@
+package dev.ashlar.chunkserver.server;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.DiskOptions;
+import dev.ashlar.chunkserver.store.DiskStore;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.EnvironmentException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.DiskHold;
+import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a starting server does with its paths, and tells the leader about them. */
+class DiskStartTest {
+  @TempDir Path dir;
+
+  @Test
+  void heldPathsStayUntouchedUntilMountedOrReleased() throws Exception {
+    try (ServerFixture f = new ServerFixture(dir)) {
+      Path mounted = f.disk("s", 0);
+      Path released = Files.createDirectories(f.disk("s", 1));
+      f.master.held =
+          Stream.of(mounted, released)
+              .map(p -> new DiskHold("s", p.toString(), 1, "test", true))
+              .toList();
+      f.servers.add(ChunkServer.start(f.config("s", 2)));
+      f.master.heartbeat("s", h -> h.beat() > 5 && h.blank().size() == 2);
+      assertFalse(Files.exists(mounted));
+
+      long disk = format(dir.resolve("real"));
+      Files.move(dir.resolve("real"), mounted);
+      f.master.disk("s", disk, d -> d.state() == DiskState.UP);
+      assertEquals(0, released.toFile().list().length);
+
+      f.master.held = List.of();
+      f.master.heartbeat("s", h -> h.disks().size() == 2 && h.blank().isEmpty());
+    }
+  }
+
+  @Test
+  void historySurvivesARestartAndAnIndexRebuild() throws Exception {
+    try (ServerFixture f = new ServerFixture(dir)) {
+      ChunkServer server = f.start("s");
+      long disk = ServerFixture.disk(server);
+      f.client.put(
+          server, disk, new BlockKey(42, 1, 0), f.master.token(42, 1, 1, 3), f.bytes(100), 1 << 20);
+      f.master.stamp = new byte[] {1, 2, 3};
+      f.master.disk("s", disk, d -> d.history().stamp().length == 3);
+      f.stop(server);
+      f.master.stamp = new byte[0];
+      Files.delete(f.disk("s", 0).resolve("index/data.mdb"));
+
+      DiskHistory history = ServerFixture.report(f.start("s")).history();
+      assertEquals(42, history.highestChunk());
+      assertArrayEquals(new byte[] {1, 2, 3}, history.stamp());
+    }
+  }
+
+  @Test
+  void listenNameIsAdvertisedAsAName() throws Exception {
+    try (ServerFixture f = new ServerFixture(dir)) {
+      InetAddress named = InetAddress.getByAddress("localhost", new byte[] {127, 0, 0, 1});
+      ChunkServer server =
+          f.start(
+              ChunkServerConfig.of(
+                  "s", new InetSocketAddress(named, 0), List.of(f.master.address()), List.of(dir)));
+      assertEquals("localhost:" + server.address().getPort(), f.master.heartbeat("s").address());
+    }
+  }
+
+  @Test
+  void diskBlockedByTheEnvironmentIsAwayAndNotLost() throws Exception {
+    DiskDir blocked = new DiskDir(dir.resolve("a"), 0);
+    Disks.Opener opener =
+        (d, known) -> {
+          if (d.equals(blocked)) {
+            known.accept(7);
+            throw new EnvironmentException("No address space", "raise the limit", null);
+          }
+          return DiskStore.open(d.path(), DiskOptions.DEFAULTS);
+        };
+    try (Disks disks =
+        Disks.open(
+            "s",
+            List.of(blocked, new DiskDir(dir.resolve("b"), 0)),
+            _ -> null,
+            opener,
+            RealWorld.INSTANCE)) {
+      assertEquals(DiskState.OPENING, disks.reports().getFirst().state());
+      assertTrue(disks.reports().getFirst().error().endsWith("raise the limit"));
+    }
+  }
+
+  private static long format(Path path) throws IOException {
+    try (DiskStore store = DiskStore.open(path, DiskOptions.DEFAULTS)) {
+      return store.diskId();
+    }
+  }
+}
