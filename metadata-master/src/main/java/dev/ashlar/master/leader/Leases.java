@@ -39,6 +39,7 @@ public final class Leases {
   private final long beganNs;
   private final Map<Long, Long> leases = new HashMap<>();
   private final Pins pins;
+  private final VersionPins versionPins;
   private final Map<Long, Long> clients = new HashMap<>();
   private long leasesReadNs;
   private long sessionsCheckedNs;
@@ -51,6 +52,7 @@ public final class Leases {
     termNs = timing.leaseTimeout().toNanos();
     sessionNs = timing.sessionTimeout().toNanos();
     pins = new Pins(termNs, clock);
+    versionPins = new VersionPins(termNs, clock);
     beganNs = clock.getAsLong();
     leasesReadNs = beganNs - termNs;
     sessionsCheckedNs = beganNs;
@@ -98,7 +100,11 @@ public final class Leases {
    * @param lostNs when, by the wall clock that the log has
    */
   synchronized boolean pinned(long inode, long lostNs) {
-    return pins.held(inode, lostNs);
+    return pins.held(inode, lostNs) || versionPins.keepsBlocks(inode, lostNs);
+  }
+
+  VersionPins versionPins() {
+    return versionPins;
   }
 
   /**
@@ -109,6 +115,7 @@ public final class Leases {
     long most = clock.getAsLong() + termNs;
     leases.replaceAll((epoch, until) -> Math.min(until + ns, most));
     pins.stoodStill(ns);
+    versionPins.paused(ns);
   }
 
   void run() {
@@ -119,7 +126,7 @@ public final class Leases {
     }
     long[] expired = expired(now);
     if (expired.length > 0) {
-      LOG.info("{} leases were not renewed and are closed", expired.length);
+      LOG.info("Closing {} leases that were not renewed", expired.length);
       var _ = metadata.propose(new LogCommand.CloseLeases(expired));
     }
     if (now - sessionsCheckedNs >= SESSION_CHECK_NS) {
@@ -136,6 +143,7 @@ public final class Leases {
       leases.put(l.epoch(), before.getOrDefault(l.epoch(), now + termNs));
     }
     pins.expire();
+    versionPins.expire();
   }
 
   private synchronized long[] expired(long now) {
@@ -169,7 +177,7 @@ public final class Leases {
       clients.values().removeIf(heard -> now - heard > sessionNs);
     }
     if (!idle.isEmpty()) {
-      LOG.info("{} clients were idle for long and are forgotten", idle.size());
+      LOG.info("Expiring {} idle client sessions", idle.size());
       var _ =
           metadata.propose(
               new LogCommand.ExpireSessions(idle.stream().mapToLong(c -> c).toArray()));

@@ -16,6 +16,8 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
+import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
@@ -82,6 +84,9 @@ public final class Metadata {
           Command.SetXattr _,
           Command.Stage _,
           Command.Allocate _ ->
+          store.full();
+      case CloneRange _ -> store.full();
+      case AllocateChunks a when a.allocation().count() > 0 && !a.allocation().useReserve() ->
           store.full();
       case Command.CommitPack p when !p.files().isEmpty() -> store.full();
       default -> "";

@@ -1,6 +1,8 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.protocol.message.Tag;
+import java.util.List;
 
 /** The leader's commands on the feature level and on extent maps. */
 public sealed interface ContentLogCommand extends LogCommand.Content {
@@ -11,4 +13,16 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   /** Raises the feature level. The leader has checked that every server supports it. */
   @Tag(1001)
   record RaiseLevel(int level) implements ContentLogCommand {}
+
+  /** Converts about so many rows of level 1 to extents. */
+  @Tag(1002)
+  record Migrate(int rows) implements ContentLogCommand {}
+
+  /** Drops retired extents that no reader has pinned. */
+  @Tag(1003)
+  record ReclaimExtents(List<Reclamation.Batch> batches) implements ContentLogCommand {}
+
+  /** Drops a bounded number of extents of deleted files that no reader has pinned. */
+  @Tag(1004)
+  record PurgeFiles(long[] inodes) implements ContentLogCommand {}
 }

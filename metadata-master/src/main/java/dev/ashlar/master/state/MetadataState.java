@@ -4,10 +4,13 @@ import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Contents;
+import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.Leases;
 import dev.ashlar.master.state.content.Packing;
 import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.Writers;
+import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.Names;
 import dev.ashlar.master.state.namespace.Namespace;
@@ -94,8 +97,7 @@ public final class MetadataState {
           new Packing(c, leases, contents, names, commits, staging, writers).commit(client, m);
       case Command.ReleaseLease m -> writers.release(client, m);
       case Command.Truncate m -> writers.truncate(client, m);
-      case ExtentCommand _ ->
-          throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, "This master cannot edit extent maps");
+      case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
       case Command.Unlink m -> namespace.unlink(m);
       case Command.Rmdir m -> namespace.rmdir(m);
       case Command.Rename m -> namespace.rename(m);
@@ -116,6 +118,12 @@ public final class MetadataState {
       case LogCommand.InitCluster m -> cluster.init(m);
       case ContentLogCommand.InitAtLevel m -> cluster.init(m);
       case ContentLogCommand.RaiseLevel m -> c.raiseLevel(m.level());
+      case ContentLogCommand.Migrate m -> {
+        c.requireLevel(FeatureLevel.EXTENTS, "Migration");
+        new Migration(c).step(m.rows());
+      }
+      case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
+      case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.content.Leases;
 import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.PathWalk;
@@ -33,6 +34,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -204,32 +206,17 @@ public final class Queries {
   public MasterReply.Layout layout(
       long inode, int first, int count, ClusterView view, Tokens tokens) throws AshlarException {
     return asked(() -> {
-      InodeRow row = Inodes.existing(t, inode);
-      Attr attr = row.attr().type() == FileType.PACK ? row.attr() : Inodes.file(t, inode).attr();
       limit(count, MAX_LAYOUT);
       if (first < 0) {
         throw new Refusal(ErrorCode.INVALID, "There is no chunk " + first);
       }
-      return new MasterReply.Layout(
-          attr,
-          places(inode, first, count, first + (long) count, view, tokens, true),
-          slice(inode, view, tokens));
+      return new FixedChunkLayouts(t, view, tokens).layout(inode, first, count);
     });
   }
 
-  private MasterReply.@Nullable Slice slice(long inode, ClusterView view, Tokens tokens) {
-    SliceRow slice = t.slice(inode);
-    if (slice == null) {
-      return null;
-    }
-    ChunkPlace chunk = places(slice.pack(), 0, 1, 1, view, tokens, true).getFirst();
-    return new MasterReply.Slice(
-        Inodes.existing(t, slice.pack()).attr(), chunk, slice.offset(), slice.length());
-  }
-
-  /** Whether there is such an inode. */
+  /** Whether there is such an inode or pack. */
   public boolean exists(long inode) {
-    return t.inode(inode) != null;
+    return t.inode(inode) != null || FixedChunkLayouts.packChunk(t, inode) != null;
   }
 
   public MasterReply.Packs packs(long after, int limit) throws AshlarException {
@@ -266,25 +253,6 @@ public final class Queries {
     });
   }
 
-  private List<ChunkPlace> places(
-      long inode,
-      int first,
-      int limit,
-      long end,
-      ClusterView view,
-      Tokens tokens,
-      boolean doubtful) {
-    List<ChunkPlace> places = new ArrayList<>();
-    for (Found<Rows.ChunkRow> f : t.chunks(inode, first, limit)) {
-      if (Tables.index(f.key()) < end) {
-        places.add(
-            Places.reading(
-                Tables.index(f.key()), f.row(), t.groupOf(f.row()), view, tokens, doubtful));
-      }
-    }
-    return places;
-  }
-
   /**
    * One page of files with their chunks; a file of many chunks takes several pages. Names only
    * blocks that count: it is for those who look for what is missing.
@@ -309,7 +277,7 @@ public final class Queries {
         int most = asked.chunks() == 0 ? room : Math.min(room, asked.chunks());
         int first = asked.continues(inode) ? asked.firstChunk() : 0;
         List<ChunkPlace> places =
-            places(inode, first, most + 1, Long.MAX_VALUE, view, tokens, false);
+            new FixedChunkLayouts(t, view, tokens).scanned(row.attr(), first, most + 1);
         boolean rest = places.size() > most;
         SliceRow slice = t.slice(inode);
         page.add(
@@ -357,6 +325,7 @@ public final class Queries {
               outcomes,
               new MasterReply.Opened(
                   next.attr(), next.epoch(), writing(next.chunks(), view, tokens)));
+      case Committed c -> new Committed(c.attr(), c.usage(), writing(c.next(), view, tokens));
       default -> reply;
     };
   }
@@ -390,7 +359,7 @@ public final class Queries {
     InodeRow row = t.inode(inode);
     return row == null || row.attr().type() != FileType.FILE
         ? null
-        : Inodes.policy(row.attr().policy());
+        : Leases.writerPolicy(t, row.attr());
   }
 
   private static final long ANY_GROUP = 1;
@@ -532,7 +501,7 @@ public final class Queries {
     return topology.groups().values().stream()
         .filter(g -> Places.indexOf(g, disk) >= 0)
         .mapToLong(Rows.GroupRow::id)
-        .filter(g -> t.owner(g, chunk) != null)
+        .filter(g -> t.chunkEntry(g, chunk) != null)
         .findFirst();
   }
 
@@ -585,7 +554,7 @@ public final class Queries {
     return new Reports(t).judge(disk, group, blocks, from, to, view);
   }
 
-  private static void limit(int asked, int most) {
+  static void limit(int asked, int most) {
     if (asked < 1 || asked > most) {
       throw new Refusal(
           ErrorCode.INVALID, "Between 1 and " + most + " can be asked for at once, not " + asked);

@@ -6,15 +6,12 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.Queries.Judgement;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
-import dev.ashlar.master.state.table.Keys;
-import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
@@ -91,8 +88,7 @@ public final class Reports {
     if (staged != null && isStaged(staged, disk, key)) {
       return;
     }
-    ChunkOwner owner = t.owner(groupId, key.chunk());
-    ChunkRow row = owner == null ? null : t.chunk(owner.inode(), owner.index());
+    ChunkRow row = t.chunkById(groupId, key.chunk());
     if (row == null) {
       j.delete().add(key);
       return;
@@ -136,8 +132,7 @@ public final class Reports {
     if (staged != null && isStaged(staged, disk, key)) {
       return BlockFate.STAGED;
     }
-    ChunkOwner owner = t.owner(b.group(), key.chunk());
-    ChunkRow row = owner == null ? null : t.chunk(owner.inode(), owner.index());
+    ChunkRow row = t.chunkById(b.group(), key.chunk());
     if (row == null) {
       return BlockFate.GARBAGE;
     }
@@ -173,23 +168,21 @@ public final class Reports {
       return;
     }
     Policy policy = Policies.of(group.policy());
-    byte[] prefix = Table.CHUNK_INDEX.key(groupId);
-    byte[] from = Table.CHUNK_INDEX.key(groupId, fromChunk);
+    long from = fromChunk;
     while (true) {
-      List<Found<ChunkOwner>> page = t.page(ChunkOwner.class, prefix, from, PAGE);
-      for (Found<ChunkOwner> f : page) {
-        ChunkRow row = t.chunk(f.row().inode(), f.row().index());
-        if (row != null && to != 0 && row.chunk() >= to) {
+      List<ChunkRow> page = t.chunksOfGroup(groupId, from, PAGE);
+      for (ChunkRow row : page) {
+        if (to != 0 && row.chunk() >= to) {
           return;
         }
-        if (row != null && Places.expected(row, group, policy, index, disk)) {
+        if (Places.expected(row, group, policy, index, disk)) {
           each.block(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
         }
       }
       if (page.size() < PAGE) {
         return;
       }
-      from = Keys.next(page.getLast().key());
+      from = page.getLast().chunk() + 1;
     }
   }
 }

@@ -108,4 +108,20 @@ public sealed interface ExtentReply extends MasterReply.Content {
    */
   @Tag(1057)
   record LiveRanges(Chunk chunk, List<Range> ranges) implements ExtentReply {}
+
+  /**
+   * @param continued whether an earlier page listed this file too, possibly with the same chunks
+   * @param chunks the index of a place is the offset of its first extent divided by the chunk size
+   */
+  record FileContent(Attr attr, String path, boolean continued, List<Chunk> chunks) {}
+
+  /**
+   * @param next the request for the next page, null at the end
+   */
+  @Tag(1058)
+  record ContentPage(List<FileContent> files, ExtentRequest.@Nullable ScanContent next)
+      implements ExtentReply {}
+
+  @Tag(1059)
+  record ChunkState(Chunk chunk) implements ExtentReply {}
 }

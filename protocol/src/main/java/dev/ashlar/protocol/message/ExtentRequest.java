@@ -52,4 +52,25 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
   /** Answered by {@link ExtentReply.LiveRanges}, or NOT_FOUND once nothing refers to the chunk. */
   @Tag(1016)
   record GetLiveRanges(long group, long chunk) implements ExtentRequest {}
+
+  /**
+   * All files with the chunks they refer to, in order of inode and offset from the given position
+   * on. Places name only blocks that count as present. Answered by {@link ExtentReply.ContentPage}.
+   *
+   * @param limit most files in the answer
+   */
+  @Tag(1017)
+  record ScanContent(long inode, long offset, int limit) implements ExtentRequest {
+    /** The first page of all files. */
+    public static ScanContent all(int limit) {
+      return new ScanContent(0, 0, limit);
+    }
+  }
+
+  /**
+   * One chunk as {@link ScanContent} would list it now, or NOT_FOUND if no file has it any more.
+   * Answered by {@link ExtentReply.ChunkState}.
+   */
+  @Tag(1018)
+  record InspectChunk(long group, long chunk) implements ExtentRequest {}
 }

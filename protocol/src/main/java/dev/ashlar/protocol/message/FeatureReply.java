@@ -2,6 +2,9 @@ package dev.ashlar.protocol.message;
 
 /** Replies to {@link FeatureRequest}. */
 public sealed interface FeatureReply extends MasterReply.Content {
+  /** During a migration, the remaining chunks are counted up to this number. */
+  int MAX_COUNTED = 100_000;
+
   /**
    * @param level the cluster's level; all its features work even while {@code migrating}
    * @param supported the highest level that the leading master supports

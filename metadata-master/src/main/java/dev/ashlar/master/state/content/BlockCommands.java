@@ -34,18 +34,9 @@ public final class BlockCommands {
   }
 
   private void change(DiskBlock b, boolean present) {
-    ChunkOwner owner = c.owner(b.group(), b.block().chunk());
-    if (owner == null) {
-      return;
-    }
-    ChunkRow row = c.chunk(owner.inode(), owner.index());
+    ChunkRow row = c.chunkById(b.group(), b.block().chunk());
     if (row == null) {
-      throw new IllegalStateException(
-          "The index leads to chunk "
-              + owner.index()
-              + " of inode "
-              + owner.inode()
-              + ", which does not exist");
+      return;
     }
     GroupRow group = c.groupOf(row);
     int index = b.block().index();
@@ -55,13 +46,14 @@ public final class BlockCommands {
         || !Chunks.has(Chunks.stored(row, Inodes.policy(group.policy())), index)) {
       return;
     }
-    if (!present) {
+    ChunkOwner owner = c.stagedOwner(row.chunk());
+    if (!present && owner != null) {
       unshare(owner, row, b);
     }
     ChunkRow changed = changed(row, group, b.disk(), index, present);
     if (changed != null
         && (changed.missing() != row.missing() || changed.onReplacement() != row.onReplacement())) {
-      c.putChunk(owner.inode(), owner.index(), row, changed, group);
+      c.updateChunk(row, changed);
     }
   }
 

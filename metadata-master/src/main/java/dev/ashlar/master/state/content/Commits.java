@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterReply;
@@ -56,49 +57,49 @@ public final class Commits {
   public MasterReply commit(long client, Command.Commit m) {
     leases.require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
-    Policy policy = Inodes.policy(file.attr().policy());
+    Policy policy = Leases.writerPolicy(c, file.attr());
     Contents.validSize(m.size(), policy);
     List<Accepted> accepted = check(m, policy);
-    checkName(m, file);
+    checkName(file, m.link(), m.release());
 
     for (Accepted a : accepted) {
-      publish(m.inode(), a);
+      c.removeStaged(m.inode(), a.index, a.staged);
+      contents.format().publish(file.attr(), a);
     }
-    if (m.size() < file.attr().size()) {
-      contents.cut(file, m.size());
-    }
-    c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
-    if (m.link().parent() != 0) {
-      link(m);
-    }
-    if (m.release()) {
-      leases.end(m.inode());
-    }
-    return new AttrReply(Inodes.existing(c, m.inode()).attr());
+    contents.resize(file, m.size(), m.modifiedNs());
+    return new AttrReply(finish(m.inode(), m.link(), m.release()));
   }
 
-  private void checkName(Command.Commit m, InodeRow file) {
+  void checkName(InodeRow file, Command.Link link, boolean release) {
     boolean named = file.attr().links() > 0;
-    if (m.link().parent() != 0) {
+    if (link.parent() != 0) {
       if (named) {
         throw new Refusal(
             ErrorCode.INVALID,
-            Inodes.path(c, m.inode()) + ": has a name already; a commit names only staged files");
+            Inodes.path(c, file.attr().inode())
+                + ": has a name already; a commit names only staged files");
       }
-      contents.linkable(m.link().parent(), m.link().name(), m.link().replace());
-    } else if (m.release() && !named) {
+      contents.linkable(link.parent(), link.name(), link.replace());
+    } else if (release && !named) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A staged file vanishes with its lease: give it a name in the commit that releases it");
     }
   }
 
-  private void link(Command.Commit m) {
-    EntryRow there = c.entry(m.link().parent(), m.link().name());
-    if (there != null) {
-      names.remove(m.link().parent(), m.link().name(), there);
+  /** Names the file and ends its lease, as far as the commit asks for that. */
+  Attr finish(long inode, Command.Link link, boolean release) {
+    if (link.parent() != 0) {
+      EntryRow there = c.entry(link.parent(), link.name());
+      if (there != null) {
+        names.remove(link.parent(), link.name(), there);
+      }
+      names.add(link.parent(), link.name(), inode);
     }
-    names.add(m.link().parent(), m.link().name(), m.inode());
+    if (release) {
+      leases.end(inode);
+    }
+    return Inodes.existing(c, inode).attr();
   }
 
   private List<Accepted> check(Command.Commit m, Policy policy) {
@@ -115,7 +116,7 @@ public final class Commits {
   }
 
   /**
-   * Whether a sealed chunk can be published, given its lease; {@link #publish} then does it.
+   * Whether a sealed chunk can be published, given its lease.
    *
    * @param size that the file is to have
    */
@@ -136,9 +137,12 @@ public final class Commits {
               + chunk.version()
               + ") is not staged (any more): allocate it again");
     }
-    ChunkRow old = c.chunk(inode, chunk.index());
-    if (staged.base() != 0
-        && (old == null || old.chunk() != staged.chunk() || old.version() != staged.base())) {
+    if (!c.policyOf(staged.group()).equals(policy.toString())) {
+      throw new Refusal(
+          ErrorCode.INVALID, "Chunk " + chunk.index() + " was not allocated for policy " + policy);
+    }
+    ChunkRow old = c.chunkById(staged.group(), staged.chunk());
+    if (staged.base() != 0 && (old == null || old.version() != staged.base())) {
       throw new Refusal(
           ErrorCode.CONFLICT,
           "Chunk "
@@ -224,8 +228,7 @@ public final class Commits {
               + policy.minimumBlocks()
               + ": allocate it again with 'fresh' and write it again");
     }
-    long lastVersion =
-        old != null && old.chunk() == staged.chunk() ? old.lastVersion() : staged.version();
+    long lastVersion = old != null ? old.lastVersion() : staged.version();
     ChunkRow row =
         new ChunkRow(
             staged.chunk(),
@@ -245,23 +248,5 @@ public final class Commits {
   private boolean failed(long disk) {
     DiskRow row = c.disk(disk);
     return row != null && row.state() == DiskState.FAILED;
-  }
-
-  /** Puts a chunk that was checked in its place: what the file had there before is gone. */
-  void publish(long inode, Accepted a) {
-    ChunkRow old = c.chunk(inode, a.index);
-    c.removeStaged(inode, a.index, a.staged);
-    if (a.index == 0) {
-      contents.dropSlice(inode);
-    }
-    if (old != null && old.chunk() == a.row.chunk()) {
-      c.queueDeletion(old.group(), old.chunk(), old.version(), inode);
-      c.putChunk(inode, a.index, old, a.row, a.group);
-    } else {
-      if (old != null) {
-        c.dropChunk(inode, a.index, old);
-      }
-      c.putChunk(inode, a.index, null, a.row, a.group);
-    }
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -10,6 +11,8 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
 import java.util.List;
 
 /**
@@ -71,6 +74,18 @@ public final class Leases {
     c.delete(Table.LEASE_EPOCHS.key(held.epoch()));
     c.delete(Table.CLIENT_LEASES.key(held.client(), held.epoch()));
     dropStaged(inode, 0);
+    dropPendingEdits(inode);
+    c.delete(Table.WRITER_POLICIES.key(inode));
+  }
+
+  void dropPendingEdits(long inode) {
+    c.keys(Table.PENDING_EDITS.key(inode), Integer.MAX_VALUE).forEach(c::delete);
+  }
+
+  /** The policy that a file had when it was leased, which the commands of level 1 imply. */
+  public static Policy writerPolicy(Tables t, Attr file) {
+    WriterPolicy known = t.get(WriterPolicy.class, Table.WRITER_POLICIES.key(file.inode()));
+    return Inodes.policy(known == null ? file.policy() : known.policy());
   }
 
   /** Drops staged chunks from {@code first} on. */

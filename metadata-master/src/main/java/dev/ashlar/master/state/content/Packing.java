@@ -8,13 +8,11 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.PackedFile;
-import dev.ashlar.protocol.message.Command.PackedMove;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
@@ -53,7 +51,7 @@ public final class Packing {
   }
 
   /** What files are put into; the policy is null where no file has any bytes. */
-  private record Target(long inode, long bytes, @Nullable Policy policy) {}
+  private record Target(ContentFormat.@Nullable Pack pack, long bytes, @Nullable Policy policy) {}
 
   public MasterReply commit(long client, Command.CommitPack m) {
     if (m.files().size() + m.moves().size() > Command.CommitPack.MAX_FILES) {
@@ -62,16 +60,13 @@ public final class Packing {
           "A pack can take at most " + Command.CommitPack.MAX_FILES + " files at once");
     }
     boolean next = m.next() && m.inode() != 0 && m.groups().length == 1;
-    Target target = m.inode() == 0 ? new Target(0, 0, null) : begin(client, m, next);
+    Target target = m.inode() == 0 ? new Target(null, 0, null) : begin(client, m, next);
     List<PackedOutcome> outcomes = new ArrayList<>();
     for (PackedFile file : m.files()) {
       outcomes.add(outcome(file, target));
     }
-    for (PackedMove move : m.moves()) {
-      move(move, target);
-    }
-    if (target.inode != 0) {
-      contents.unpacked(contents.slices().end(target.inode));
+    if (target.pack != null) {
+      target.pack.finish(m.moves());
     }
     return new MasterReply.Packed(
         outcomes,
@@ -102,27 +97,9 @@ public final class Packing {
       staging.check(policy, 0, 0, 1, true, m.groups());
     }
 
-    commits.publish(m.inode(), accepted);
+    c.removeStaged(m.inode(), 0, accepted.staged());
     leases.end(m.inode());
-    c.putAttr(staged, packed(Inodes.content(staged.attr(), bytes, 0, c.nowNs())));
-    contents.slices().begin(m.inode());
-    return new Target(m.inode(), bytes, policy);
-  }
-
-  private static Attr packed(Attr a) {
-    return new Attr(
-        a.inode(),
-        FileType.PACK,
-        0,
-        0,
-        0,
-        0,
-        a.size(),
-        a.version(),
-        a.accessedNs(),
-        a.modifiedNs(),
-        a.changedNs(),
-        a.policy());
+    return new Target(contents.format().beginPack(staged, accepted), bytes, policy);
   }
 
   private PackedOutcome outcome(PackedFile file, Target target) {
@@ -171,28 +148,10 @@ public final class Packing {
             c.nowNs());
     Attr attr = Inodes.content(fresh, f.length(), f.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
-    if (f.length() > 0) {
-      contents.slices().put(inode, new SliceRow(target.inode, f.offset(), f.length()));
+    if (target.pack != null && f.length() > 0) {
+      target.pack.add(attr, f.offset(), f.length());
     }
     names.add(link.parent(), link.name(), inode);
     return Inodes.existing(c, inode).attr();
-  }
-
-  private void move(PackedMove m, Target target) {
-    SliceRow now = c.slice(m.inode());
-    InodeRow file = c.inode(m.inode());
-    if (now == null
-        || file == null
-        || target.policy == null
-        || !file.attr().policy().equals(target.policy.toString())
-        || now.pack() != m.from()
-        || now.offset() != m.fromOffset()
-        || now.length() > m.length()
-        || m.offset() < 0
-        || m.offset() > target.bytes - m.length()) {
-      return;
-    }
-    contents.dropSlice(m.inode());
-    contents.slices().put(m.inode(), new SliceRow(target.inode, m.offset(), now.length()));
   }
 }

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -11,6 +10,7 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -73,7 +73,13 @@ public final class Staging {
    */
   public static @Nullable ChunkRow base(
       Tables t, long inode, int index, boolean fresh, long group) {
-    ChunkRow row = fresh ? null : t.chunk(inode, index);
+    if (fresh) {
+      return null;
+    }
+    ChunkRow row =
+        t.level() < FeatureLevel.EXTENTS
+            ? t.chunk(inode, index)
+            : ExtentFormat.appendable(t, inode, index);
     if (row == null) {
       return null;
     }
@@ -129,7 +135,7 @@ public final class Staging {
   private ChunkPlace newVersion(long inode, long epoch, int index, ChunkRow committed) {
     GroupRow group = c.groupOf(committed);
     long version = committed.lastVersion() + 1;
-    c.put(Table.CHUNKS.key(inode, index), Chunks.handedOut(committed, version));
+    c.updateChunk(committed, Chunks.handedOut(committed, version));
     StagedRow row =
         new StagedRow(
             committed.chunk(),

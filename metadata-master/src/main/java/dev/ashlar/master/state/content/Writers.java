@@ -113,7 +113,7 @@ public final class Writers {
 
   public MasterReply allocate(long client, Command.Allocate m) {
     leases.require(m.inode(), m.epoch(), client);
-    Policy policy = Inodes.policy(Inodes.file(c, m.inode()).attr().policy());
+    Policy policy = Leases.writerPolicy(c, Inodes.file(c, m.inode()).attr());
     staging.check(policy, m.inode(), m.first(), m.count(), m.fresh(), m.groups());
     return new Allocated(
         staging.stage(m.inode(), m.epoch(), m.first(), m.count(), m.fresh(), m.groups()));
@@ -134,10 +134,7 @@ public final class Writers {
     if (m.epoch() == 0) {
       leases.requireFree(m.inode());
     }
-    if (m.size() < file.attr().size()) {
-      contents.cut(file, m.size());
-    }
-    c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
+    contents.resize(file, m.size(), m.modifiedNs());
     return new AttrReply(Inodes.existing(c, m.inode()).attr());
   }
 }

@@ -119,9 +119,9 @@ public final class Attributes {
       throw new Refusal(
           ErrorCode.INVALID,
           Inodes.path(c, row.attr().inode())
-              + ": the policy of a file is fixed when it is made; set "
+              + ": "
               + POLICY
-              + " on a directory and copy the file into it");
+              + " can be set only on a directory; use 'ashlar policy set' to re-encode a file");
     }
   }
 

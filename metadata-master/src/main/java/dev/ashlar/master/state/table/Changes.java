@@ -1,5 +1,7 @@
 package dev.ashlar.master.state.table;
 
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -22,8 +24,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Typed writing of the tables for one command. Keeps what belongs together in step: a chunk row
  * with its index row, the counts of its group and of the cluster, and the deletion of what it
- * replaces. The cluster row, inode rows and counts are held back until {@link #flush}; other rows
- * are written at once, so that scans see them, and {@link #rollBack} restores them.
+ * replaces. The cluster row, inode rows, file maps, chunk entries and counts are held back until
+ * {@link #flush}; other rows are written at once, so that scans see them, and {@link #rollBack}
+ * restores them.
  */
 public final class Changes extends Tables {
   private final WriteTxn txn;
@@ -31,6 +34,8 @@ public final class Changes extends Tables {
   private final Map<Long, Counts> counts = new TreeMap<>();
   private final Map<Long, Optional<InodeRow>> inodes = new TreeMap<>();
   private final Map<Long, Optional<GroupRow>> groups = new TreeMap<>();
+  private final Map<Long, ChunkEntry> chunkEntries = new TreeMap<>();
+  private final Map<Long, Optional<FileMap>> fileMaps = new TreeMap<>();
   private final List<Undo> undo = new ArrayList<>();
   private final ClusterHeader before;
   private ClusterRow cluster;
@@ -53,6 +58,8 @@ public final class Changes extends Tables {
   }
 
   public void flush() {
+    chunkEntries.values().forEach(this::flushChunk);
+    fileMaps.forEach((inode, map) -> flushFileMap(inode, map.orElse(null)));
     ClusterHeader after = new ClusterHeader(cluster, level);
     if (!after.equals(before)) {
       txn.put(Table.CLUSTER.key(), after.encode());
@@ -62,6 +69,59 @@ public final class Changes extends Tables {
       row.ifPresentOrElse(r -> txn.put(key, Encoding.encode(r)), () -> txn.delete(key));
     });
     counts.forEach((group, c) -> txn.put(Table.GROUP_COUNTS.key(group), Encoding.encode(c.row())));
+  }
+
+  /** Deletes a chunk that the command left without references; else stores and indexes it. */
+  private void flushChunk(ChunkEntry entry) {
+    ChunkRow row = Objects.requireNonNull(entry.row());
+    GroupRow group = groupOf(row);
+    boolean referenced = entry.references() > 0;
+    byte[] key = Table.CHUNK_INDEX.key(row.group(), row.chunk());
+    if (referenced) {
+      txn.put(key, Encoding.encode(entry));
+    } else {
+      txn.delete(key);
+      countChunk(Chunks.current(row, group), -1);
+      queueDeletion(
+          row.group(),
+          row.chunk(),
+          row.version(),
+          entry.pack() == 0 ? entry.inode() : entry.pack());
+    }
+    setMember(
+        Table.CHUNK_CANDIDATES.key(row.chunk(), row.group()),
+        referenced && entry.mayBeCandidate(Policies.of(group.policy())));
+    if (entry.pack() != 0) {
+      setMember(Table.PACK_NUMBERS.key(entry.pack(), row.group(), row.chunk()), referenced);
+    }
+  }
+
+  private void flushFileMap(long inode, @Nullable FileMap map) {
+    cluster = Clusters.data(cluster, dataBytes(map) - dataBytes(super.fileMap(inode)), 0);
+    if (map == null) {
+      txn.delete(Table.FILE_MAPS.key(inode));
+    } else {
+      txn.put(Table.FILE_MAPS.key(inode), Encoding.encode(map));
+    }
+    InodeRow file = inode(inode);
+    setMember(
+        Table.FILE_CANDIDATES.key(inode),
+        map != null && file != null && map.totals().isCandidate(file.attr().policy()));
+    if (file == null) {
+      setMember(Table.DELETED_FILES.key(inode), map != null);
+    }
+  }
+
+  private static long dataBytes(@Nullable FileMap map) {
+    return map == null || map.deleted() ? 0 : map.totals().bytes();
+  }
+
+  private void setMember(byte[] key, boolean member) {
+    if (member) {
+      txn.put(key, new byte[0]);
+    } else {
+      txn.delete(key);
+    }
   }
 
   /** Restores every row that was written. This object must not be used afterwards. */
@@ -104,8 +164,52 @@ public final class Changes extends Tables {
 
   /** Replaces the row of a committed chunk, as {@link #chunkById} returned it. */
   public void updateChunk(ChunkRow old, ChunkRow row) {
-    ChunkOwner owner = Objects.requireNonNull(owner(old.group(), old.chunk()));
-    putChunk(owner.inode(), owner.index(), old, row, groupOf(row));
+    ChunkEntry entry = Objects.requireNonNull(chunkEntry(old.group(), old.chunk()));
+    if (entry.row() == null) {
+      putChunk(entry.inode(), entry.index(), old, row, groupOf(row));
+    } else {
+      countChunk(old, -1);
+      addChunk(entry.withRow(row));
+    }
+  }
+
+  /** Adds a reference-counted chunk. It is deleted again unless this command refers to it. */
+  public void addChunk(ChunkEntry entry) {
+    countChunk(Objects.requireNonNull(entry.row()), 1);
+    putChunkEntry(entry);
+  }
+
+  /** Changes the counters or flags of a reference-counted chunk. */
+  public void putChunkEntry(ChunkEntry entry) {
+    chunkEntries.put(Objects.requireNonNull(entry.row()).chunk(), entry);
+  }
+
+  @Override
+  public @Nullable ChunkEntry chunkEntry(long group, long chunk) {
+    ChunkEntry held = chunkEntries.get(chunk);
+    return held != null && Objects.requireNonNull(held.row()).group() == group
+        ? held
+        : super.chunkEntry(group, chunk);
+  }
+
+  private void countChunk(ChunkRow row, int sign) {
+    GroupRow group = groupOf(row);
+    countsOf(group).count(row, Policies.of(group.policy()), sign);
+    cluster = Clusters.data(cluster, 0, sign);
+  }
+
+  @Override
+  public @Nullable FileMap fileMap(long inode) {
+    Optional<FileMap> held = fileMaps.get(inode);
+    return held == null ? super.fileMap(inode) : held.orElse(null);
+  }
+
+  public void putFileMap(long inode, FileMap map) {
+    fileMaps.put(inode, Optional.of(map));
+  }
+
+  public void removeFileMap(long inode) {
+    fileMaps.put(inode, Optional.empty());
   }
 
   @Override
@@ -189,8 +293,8 @@ public final class Changes extends Tables {
   }
 
   /**
-   * Writes a chunk row that is in terms of its group as it is now; {@code old} is the one it takes
-   * the place of.
+   * Writes a level-1 chunk row that is in terms of its group as it is now; {@code old} is the one
+   * it takes the place of.
    */
   public void putChunk(
       long inode, int index, @Nullable ChunkRow old, ChunkRow row, GroupRow group) {
@@ -203,7 +307,7 @@ public final class Changes extends Tables {
     cluster = Clusters.data(cluster, row.validLength(), 1);
   }
 
-  /** Takes a chunk out of its file and queues its blocks for deletion. */
+  /** Takes a level-1 chunk out of its file and queues its blocks for deletion. */
   public void dropChunk(long inode, int index, ChunkRow row) {
     uncount(row);
     delete(Table.CHUNKS.key(inode, index));

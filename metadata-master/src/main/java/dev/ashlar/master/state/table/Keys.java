@@ -26,7 +26,7 @@ public final class Keys {
     STAGED(7),
     /** (chunk) of the same, to its (inode, index). */
     STAGED_CHUNKS(8),
-    /** (group, chunk) of committed chunks, to (inode, index). */
+    /** (group, chunk) of committed chunks, to a {@link ExtentRows.ChunkEntry}. */
     CHUNK_INDEX(9),
     GROUPS(10),
     GROUP_COUNTS(11),
@@ -56,6 +56,26 @@ public final class Keys {
     PACKS(23),
     /** (inode of the pack, inode) of the same files. */
     PACK_FILES(24),
+    /** (inode, end offset) of current extents; a forward seek finds the one holding an offset. */
+    EXTENTS(40),
+    /** (inode, end offset, version at death) of extents that only earlier versions have. */
+    RETIRED_EXTENTS(41),
+    /** (chunk, inode, end offset, version at death or 0) of every extent, to its chunk range. */
+    CHUNK_REFERENCES(42),
+    /** (inode), to the totals and readable versions of its extent map. */
+    FILE_MAPS(43),
+    /** (inode) of deleted files whose extents have not been purged. */
+    DELETED_FILES(44),
+    /** (inode, part) of a commit that is still being sent. */
+    PENDING_EDITS(45),
+    /** (inode) of files that compaction should look at. */
+    FILE_CANDIDATES(46),
+    /** (chunk, group) of chunks that compaction should look at. */
+    CHUNK_CANDIDATES(47),
+    /** (pack number, group, chunk): level-1 clients address a pack as if it were an inode. */
+    PACK_NUMBERS(48),
+    /** (inode) of files whose policy changed under a lease, to the policy the writer knows. */
+    WRITER_POLICIES(49),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 
@@ -79,6 +99,10 @@ public final class Keys {
 
     public byte[] key(long a, long b, long c) {
       return start(24).putLong(a).putLong(b).putLong(c).array();
+    }
+
+    public byte[] key(long a, long b, long c, long d) {
+      return start(32).putLong(a).putLong(b).putLong(c).putLong(d).array();
     }
 
     public byte[] key(long a, String name) {

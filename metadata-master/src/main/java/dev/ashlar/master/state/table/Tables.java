@@ -1,5 +1,8 @@
 package dev.ashlar.master.state.table;
 
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -67,15 +70,7 @@ public class Tables {
 
   /** Keys that start with {@code prefix}, at most {@code limit}. */
   public final List<byte[]> keys(byte[] prefix, int limit) {
-    List<byte[]> keys = new ArrayList<>();
-    txn.scan(
-        prefix,
-        Keys.after(prefix),
-        (key, value) -> {
-          keys.add(key);
-          return keys.size() < limit;
-        });
-    return keys;
+    return keysFrom(prefix, prefix, limit);
   }
 
   public final void visitKeys(byte[] from, byte[] toExclusive, Consumer<byte[]> visitor) {
@@ -116,14 +111,14 @@ public class Tables {
 
   /** A committed chunk, in terms of its placement group as it is now. */
   public final @Nullable ChunkRow chunkById(long group, long chunk) {
-    ChunkOwner owner = owner(group, chunk);
-    return owner == null ? null : rowOf(owner);
+    ChunkEntry entry = chunkEntry(group, chunk);
+    return entry == null ? null : rowOf(entry);
   }
 
   /** Up to {@code limit} committed chunks of a group in id order, from {@code fromChunk} on. */
   public final List<ChunkRow> chunksOfGroup(long group, long fromChunk, int limit) {
     return page(
-            ChunkOwner.class,
+            ChunkEntry.class,
             Table.CHUNK_INDEX.key(group),
             Table.CHUNK_INDEX.key(group, fromChunk),
             limit)
@@ -132,17 +127,79 @@ public class Tables {
         .toList();
   }
 
-  private ChunkRow rowOf(ChunkOwner owner) {
-    return Objects.requireNonNull(chunk(owner.inode(), owner.index()), "indexed chunk");
+  private ChunkRow rowOf(ChunkEntry entry) {
+    ChunkRow row = entry.row();
+    return row == null
+        ? Objects.requireNonNull(chunk(entry.inode(), entry.index()), "indexed chunk")
+        : Chunks.current(row, groupOf(row));
+  }
+
+  public @Nullable ChunkEntry chunkEntry(long group, long chunk) {
+    return get(ChunkEntry.class, Table.CHUNK_INDEX.key(group, chunk));
+  }
+
+  /** The entry of the chunk that an extent refers to. */
+  public final ChunkEntry entryOf(ExtentRow extent) {
+    return Objects.requireNonNull(chunkEntry(extent.group(), extent.chunk()), "referenced chunk");
+  }
+
+  public final ChunkRow chunkOf(ExtentRow extent) {
+    return rowOf(entryOf(extent));
+  }
+
+  /** The policy of a placement group that exists. */
+  public final String policyOf(long group) {
+    return Objects.requireNonNull(group(group), "placement group").policy();
+  }
+
+  public @Nullable FileMap fileMap(long inode) {
+    return get(FileMap.class, Table.FILE_MAPS.key(inode));
+  }
+
+  /** Visits the rows whose keys have a prefix, from a key on, until the visitor returns false. */
+  public final void scan(byte[] prefix, byte[] from, ReadTxn.Visitor visitor) {
+    txn.scan(from, Keys.after(prefix), visitor);
+  }
+
+  /** Up to {@code limit} keys that have a prefix, from a key on. */
+  public final List<byte[]> keysFrom(byte[] prefix, byte[] from, int limit) {
+    List<byte[]> keys = new ArrayList<>();
+    scan(prefix, from, (key, _) -> keys.add(key) && keys.size() < limit);
+    return keys;
   }
 
   /** Up to {@code limit} existing files whose current version refers to a chunk. */
   public final List<Long> filesOfChunk(long group, long chunk, int limit) {
-    ChunkOwner owner = owner(group, chunk);
-    if (owner == null || inode(owner.inode()) == null) {
+    ChunkEntry entry = chunkEntry(group, chunk);
+    if (entry == null || limit < 1) {
       return List.of();
     }
-    return pack(owner.inode()) == null ? List.of(owner.inode()) : packFiles(owner.inode(), limit);
+    if (entry.row() == null) {
+      if (pack(entry.inode()) != null) {
+        return packFiles(entry.inode(), limit);
+      }
+      return inode(entry.inode()) == null ? List.of() : List.of(entry.inode());
+    }
+    List<Long> files = new ArrayList<>();
+    for (long file = nextReferrer(chunk, 0); file != 0; file = nextReferrer(chunk, file)) {
+      if (inode(file) != null && files.add(file) && files.size() == limit) {
+        break;
+      }
+    }
+    return files;
+  }
+
+  /** The first inode above {@code after} with a current extent in the chunk, or 0. */
+  private long nextReferrer(long chunk, long after) {
+    long[] found = {0};
+    scan(
+        Table.CHUNK_REFERENCES.key(chunk),
+        Table.CHUNK_REFERENCES.key(chunk, after + 1),
+        (key, _) -> {
+          found[0] = Keys.number(key, 3) == 0 ? Keys.number(key, 1) : 0;
+          return found[0] == 0;
+        });
+    return found[0];
   }
 
   public @Nullable InodeRow inode(long inode) {
@@ -153,7 +210,7 @@ public class Tables {
     return get(EntryRow.class, Table.ENTRIES.key(parent, name));
   }
 
-  /** A chunk row in terms of its group as it is now. */
+  /** A chunk row in the format of level 1, in terms of its group as it is now. */
   public final @Nullable ChunkRow chunk(long inode, int index) {
     ChunkRow row = get(ChunkRow.class, Table.CHUNKS.key(inode, index));
     return row == null ? null : Chunks.current(row, groupOf(row));
@@ -168,7 +225,7 @@ public class Tables {
     return group;
   }
 
-  /** Committed chunks of a file from {@code first}, at most {@code limit}. */
+  /** Level-1 chunk rows of a file from {@code first}, at most {@code limit}. */
   public final List<Found<ChunkRow>> chunks(long inode, int first, int limit) {
     List<Found<ChunkRow>> rows = new ArrayList<>();
     for (Found<ChunkRow> f :
@@ -197,10 +254,6 @@ public class Tables {
 
   public final @Nullable ChunkOwner stagedOwner(long chunk) {
     return get(ChunkOwner.class, Table.STAGED_CHUNKS.key(chunk));
-  }
-
-  public final @Nullable ChunkOwner owner(long group, long chunk) {
-    return get(ChunkOwner.class, Table.CHUNK_INDEX.key(group, chunk));
   }
 
   public @Nullable GroupRow group(long group) {

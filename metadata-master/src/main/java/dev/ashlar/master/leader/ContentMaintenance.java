@@ -1,0 +1,52 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The leader's background work on extent maps: migration and reclamation. On the duty thread. */
+final class ContentMaintenance {
+  private static final Logger LOG = LoggerFactory.getLogger(ContentMaintenance.class);
+  private static final int MIGRATION_ROWS = 500;
+  private static final int MIGRATION_STEPS = 20;
+
+  private final Metadata metadata;
+  private final ReclaimPlanner planner;
+  private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
+  private boolean migrating;
+
+  ContentMaintenance(Metadata metadata, VersionPins pins) {
+    this.metadata = metadata;
+    planner = new ReclaimPlanner(pins);
+  }
+
+  void run() {
+    if (!running.isDone()) {
+      return;
+    }
+    List<LogCommand> commands =
+        new ArrayList<>(metadata.read(txn -> planner.plan(new Tables(txn))));
+    if (metadata.level() >= FeatureLevel.EXTENTS) {
+      int steps = metadata.read(txn -> Migration.remaining(new Tables(txn), MIGRATION_STEPS));
+      commands.addAll(Collections.nCopies(steps, new ContentLogCommand.Migrate(MIGRATION_ROWS)));
+      if (migrating != (steps > 0)) {
+        migrating = !migrating;
+        LOG.info(
+            "Migration of file metadata to extents {}", migrating ? "is running" : "has finished");
+      }
+    }
+    // One command at a time, so that client commands never wait behind the whole list.
+    running = CompletableFuture.completedFuture(null);
+    for (LogCommand command : commands) {
+      running = running.thenCompose(_ -> metadata.propose(command));
+    }
+  }
+}

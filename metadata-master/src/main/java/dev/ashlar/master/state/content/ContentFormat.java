@@ -1,0 +1,30 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import java.util.List;
+
+/** The part of the level-1 commands whose effect on the tables depends on the feature level. */
+sealed interface ContentFormat permits FixedChunkFormat, ExtentFormat {
+  /** Puts a chunk at its index in the next version of a file. */
+  void publish(Attr file, Commits.Accepted chunk);
+
+  /** Prepares the next version of a file, which has this size. */
+  void resize(Attr file, long size);
+
+  /** Releases the content of an inode that is being deleted. */
+  void delete(Attr attr);
+
+  /** Turns an unnamed file whose lease has ended into a pack that consists of this chunk. */
+  Pack beginPack(InodeRow staged, Commits.Accepted chunk);
+
+  /** A pack that is being committed. */
+  interface Pack {
+    /** Gives a new file its bytes. */
+    void add(Attr file, long offset, long length);
+
+    /** Takes over slices of other packs; the pack is deleted if no file refers to it then. */
+    void finish(List<Command.PackedMove> moves);
+  }
+}

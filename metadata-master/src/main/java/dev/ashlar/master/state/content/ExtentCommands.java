@@ -1,0 +1,324 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.extent.ExtentEditor;
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.extent.Relocation;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
+import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
+import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentCommand.Relocate;
+import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
+import dev.ashlar.protocol.message.ExtentCommand.StageEdits;
+import dev.ashlar.protocol.message.ExtentReply.Cloned;
+import dev.ashlar.protocol.message.ExtentReply.Committed;
+import dev.ashlar.protocol.message.ExtentReply.Relocated;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Validates and applies {@link ExtentCommand}s. A refusal rolls back whatever was applied. */
+public final class ExtentCommands {
+  private static final int MAX_PARTS = 256;
+
+  /** Extents in one step of a clone that need not be atomic. */
+  private static final int CLONE_STEP = 2_048;
+
+  private final Changes c;
+  private final Leases leases;
+  private final Staging staging;
+  private final Commits commits;
+
+  public ExtentCommands(Changes c, Leases leases, Staging staging, Commits commits) {
+    this.c = c;
+    this.leases = leases;
+    this.staging = staging;
+    this.commits = commits;
+  }
+
+  public MasterReply apply(long client, ExtentCommand command) {
+    c.requireLevel(FeatureLevel.EXTENTS, "Overwriting, cloning or re-encoding a file");
+    return switch (command) {
+      case AllocateChunks m -> allocate(client, m);
+      case StageEdits m -> stageEdits(client, m);
+      case CommitExtents m -> commit(client, m);
+      case CloneRange m -> cloneRange(client, m);
+      case Relocate m -> relocate(client, m);
+      case SetFilePolicy m -> setPolicy(m);
+    };
+  }
+
+  private MasterReply allocate(long client, AllocateChunks m) {
+    leases.require(m.inode(), m.epoch(), client);
+    for (int slot : m.discardSlots()) {
+      StagedRow staged = c.staged(m.inode(), slot);
+      if (staged != null) {
+        c.dropStaged(m.inode(), slot, staged);
+      }
+    }
+    return new MasterReply.Allocated(stage(m.inode(), m.epoch(), m.allocation()));
+  }
+
+  private List<ChunkPlace> stage(long inode, long epoch, Allocation a) {
+    if (a.count() == 0) {
+      return List.of();
+    }
+    staging.check(Inodes.policy(a.policy()), inode, a.firstSlot(), a.count(), true, a.groups());
+    return staging.stage(inode, epoch, a.firstSlot(), a.count(), true, a.groups());
+  }
+
+  private MasterReply stageEdits(long client, StageEdits m) {
+    leases.require(m.inode(), m.epoch(), client);
+    requireCount(m.part(), MAX_PARTS - 1, "earlier parts of a commit");
+    requireCommandSize(m.chunks(), m.edits());
+    c.put(Table.PENDING_EDITS.key(m.inode(), m.part()), new PendingEdits(m.chunks(), m.edits()));
+    return new MasterReply.Done();
+  }
+
+  private MasterReply commit(long client, CommitExtents m) {
+    leases.require(m.inode(), m.epoch(), client);
+    InodeRow file = Inodes.file(c, m.inode());
+    requireVersion(file.attr(), m.baseVersion());
+    requireSize(file.attr(), m.size());
+    commits.checkName(file, m.link(), m.release());
+    PendingEdits all = takeParts(m);
+    Map<Integer, ChunkRow> chunks = accept(m.inode(), m.epoch(), all.chunks());
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    for (Edit edit : all.edits()) {
+      requireRange(edit.offset(), edit.length());
+      if (edit.slot() == Edit.HOLE) {
+        editor.punch(edit.offset(), edit.offset() + edit.length());
+      } else {
+        ChunkRow chunk = requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
+        if (edit.offset() < m.size()) {
+          editor.write(
+              ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset())
+                  .clip(0, m.size()));
+        }
+      }
+    }
+    editor.punch(m.size(), file.attr().size());
+    c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
+    Attr attr = commits.finish(m.inode(), m.link(), m.release());
+    return new Committed(
+        attr,
+        new ExtentView(c).usage(attr),
+        m.release() ? List.of() : stage(m.inode(), m.epoch(), m.next()));
+  }
+
+  private PendingEdits takeParts(CommitExtents m) {
+    requireCount(m.parts(), MAX_PARTS, "parts of a commit");
+    requireCommandSize(m.chunks(), m.edits());
+    List<CommittedChunk> chunks = new ArrayList<>();
+    List<Edit> edits = new ArrayList<>();
+    for (int i = 0; i <= m.parts(); i++) {
+      PendingEdits part =
+          i == m.parts()
+              ? new PendingEdits(m.chunks(), m.edits())
+              : c.get(PendingEdits.class, Table.PENDING_EDITS.key(m.inode(), i));
+      if (part == null) {
+        throw new Refusal(ErrorCode.INVALID, "Part " + i + " of the commit was not sent");
+      }
+      chunks.addAll(part.chunks());
+      edits.addAll(part.edits());
+      requireCount(
+          Math.max(edits.size(), chunks.size()),
+          ExtentCommand.MAX_ATOMIC_EDITS,
+          "changed ranges in one commit");
+    }
+    leases.dropPendingEdits(m.inode());
+    return new PendingEdits(chunks, edits);
+  }
+
+  /** Turns staged chunks into committed ones, and returns them by slot. */
+  private Map<Integer, ChunkRow> accept(long inode, long epoch, List<CommittedChunk> chunks) {
+    Map<Integer, ChunkRow> bySlot = new HashMap<>();
+    for (CommittedChunk chunk : chunks) {
+      if (bySlot.containsKey(chunk.index())) {
+        throw new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + " is listed twice");
+      }
+      StagedRow staged = c.staged(inode, chunk.index());
+      if (staged == null || staged.base() != 0) {
+        throw new Refusal(
+            ErrorCode.CONFLICT,
+            "Chunk " + chunk.index() + " is not staged as a new chunk: allocate it again");
+      }
+      ChunkRow row =
+          commits
+              .check(inode, epoch, Long.MAX_VALUE, Policies.of(c.policyOf(staged.group())), chunk)
+              .row();
+      c.removeStaged(inode, chunk.index(), staged);
+      c.addChunk(ChunkEntry.unreferenced(inode, row));
+      bySlot.put(chunk.index(), row);
+    }
+    return bySlot;
+  }
+
+  private MasterReply cloneRange(long client, CloneRange m) {
+    leases.require(m.inode(), m.epoch(), client);
+    InodeRow file = Inodes.file(c, m.inode());
+    requireRange(m.offset(), m.length());
+    requireRange(m.sourceOffset(), m.length());
+    requireSize(file.attr(), m.offset() + m.length());
+    ExtentView.Page page = sourceExtents(m);
+    long length = page.end() - m.sourceOffset();
+    if (length == 0) {
+      return new Cloned(file.attr(), 0);
+    }
+    new Migration(c).range(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    editor.punch(m.offset(), m.offset() + length);
+    for (ExtentRow extent : page.extents()) {
+      c.putChunkEntry(c.entryOf(extent).asCloned());
+      editor.write(
+          extent.withRange(extent.offset() - m.sourceOffset() + m.offset(), extent.length()));
+    }
+    Attr attr =
+        Inodes.content(
+            file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
+    c.putAttr(file, attr);
+    return new Cloned(attr, length);
+  }
+
+  private ExtentView.Page sourceExtents(CloneRange m) {
+    ExtentView view = new ExtentView(c);
+    long version = view.readable(m.source(), m.sourceVersion());
+    long end = m.sourceOffset() + m.length();
+    ExtentView.Page page =
+        view.page(
+            m.source(),
+            version,
+            m.sourceOffset(),
+            end,
+            m.atomic() ? ExtentCommand.MAX_ATOMIC_EDITS : CLONE_STEP);
+    if (m.atomic() && page.end() < end) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          Inodes.path(c, m.source())
+              + ": the range has more than "
+              + ExtentCommand.MAX_ATOMIC_EDITS
+              + " extents: clone it in smaller ranges");
+    }
+    return page;
+  }
+
+  private MasterReply relocate(long client, Relocate m) {
+    leases.require(m.inode(), m.epoch(), client);
+    requireCommandSize(m.chunks(), m.moves());
+    Map<Integer, ChunkRow> chunks = accept(m.inode(), m.epoch(), m.chunks());
+    m.moves().forEach(move -> requireInside(chunks, move.slot(), move.toOffset(), move.length()));
+    return new Relocated(Relocation.apply(c, chunks, m.moves()));
+  }
+
+  /** The version rises because level-1 readers decode a whole version with a single policy. */
+  private MasterReply setPolicy(SetFilePolicy m) {
+    InodeRow file = Inodes.file(c, m.inode());
+    Attr old = file.attr();
+    String policy = Inodes.policy(m.policy()).toString();
+    if (policy.equals(old.policy())) {
+      return new MasterReply.AttrReply(old);
+    }
+    if (c.lease(m.inode()) != null) {
+      c.put(
+          Table.WRITER_POLICIES.key(m.inode()),
+          new WriterPolicy(Leases.writerPolicy(c, old).toString()));
+    }
+    ExtentEditor.keepContent(c, m.inode());
+    Attr attr =
+        new Attr(
+            old.inode(),
+            old.type(),
+            old.mode(),
+            old.uid(),
+            old.gid(),
+            old.links(),
+            old.size(),
+            old.version() + 1,
+            old.accessedNs(),
+            old.modifiedNs(),
+            c.nowNs(),
+            policy);
+    c.putAttr(file, attr);
+    return new MasterReply.AttrReply(attr);
+  }
+
+  private void requireVersion(Attr file, long base) {
+    FileMap map = c.fileMap(file.inode());
+    long written = map == null ? file.version() : map.version();
+    if (base != ExtentCommand.LATEST && (base < written || base > file.version())) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          Inodes.path(c, file.inode())
+              + ": the commit is based on version "
+              + base
+              + ", but the file is at version "
+              + file.version());
+    }
+  }
+
+  /** A file may keep a size that its former policy allowed. */
+  private static void requireSize(Attr file, long size) {
+    if (size < 0 || size > file.size()) {
+      Contents.validSize(size, Inodes.policy(file.policy()));
+    }
+  }
+
+  private static void requireRange(long offset, long length) {
+    if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
+      throw new Refusal(
+          ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);
+    }
+  }
+
+  private static ChunkRow requireInside(
+      Map<Integer, ChunkRow> chunks, int slot, long offset, long length) {
+    ChunkRow chunk = chunks.get(slot);
+    if (chunk == null || offset < 0 || length < 1 || offset > chunk.storedLength() - length) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The command lists no chunk in slot "
+              + slot
+              + " that has "
+              + length
+              + " bytes at offset "
+              + offset);
+    }
+    return chunk;
+  }
+
+  private static void requireCommandSize(List<CommittedChunk> chunks, List<?> ranges) {
+    requireCount(chunks.size(), ExtentCommand.MAX_CHUNKS, "chunks in one command");
+    requireCount(ranges.size(), ExtentCommand.MAX_EDITS, "ranges in one command");
+  }
+
+  private static void requireCount(int count, int max, String what) {
+    if (count < 0 || count > max) {
+      throw new Refusal(
+          count < 0 ? ErrorCode.INVALID : ErrorCode.TOO_LARGE,
+          "The number of " + what + " must be 0 to " + max + ", not " + count);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+package dev.ashlar.master.state.extent;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.protocol.message.Attr;
+
+/** Builds one new version of a file's extent map. The caller updates the inode. */
+public final class ExtentEditor {
+  private final Changes c;
+  private final long inode;
+  private final long version;
+  private final ExtentTable table;
+  private final boolean unmigrated;
+
+  /**
+   * @param version the version that the edits make
+   */
+  public ExtentEditor(Changes c, long inode, long version) {
+    this.c = c;
+    this.inode = inode;
+    this.version = version;
+    table = new ExtentTable(c, inode);
+    new Migration(c).slice(inode);
+    unmigrated = !c.keys(Table.CHUNKS.key(inode), 1).isEmpty();
+    c.putFileMap(inode, table.map().withVersion(version));
+  }
+
+  /** Starts the version after that of {@code file}. */
+  public static ExtentEditor next(Changes c, Attr file) {
+    return new ExtentEditor(c, file.inode(), file.version() + 1);
+  }
+
+  /** Makes a range a hole. */
+  public void punch(long from, long to) {
+    if (from >= to) {
+      return;
+    }
+    if (unmigrated) {
+      new Migration(c).range(inode, from, to, Integer.MAX_VALUE);
+    }
+    for (ExtentRow old = table.after(from);
+        old != null && old.offset() < to;
+        old = table.after(from)) {
+      table.remove(old);
+      if (old.offset() < from) {
+        table.add(old.clip(0, from));
+      }
+      if (old.end() > to) {
+        table.add(old.clip(to, Long.MAX_VALUE));
+      }
+      table.retire(old.clip(from, to), version);
+    }
+  }
+
+  /** Replaces the range of an extent with it. */
+  public void write(ExtentRow extent) {
+    punch(extent.offset(), extent.end());
+    table.addMerged(extent.withLife(version, 0));
+    if (extent.offset() == 0) {
+      c.putFileMap(inode, table.map().withPacked(c.entryOf(extent).pack() != 0));
+    }
+  }
+
+  /** Starts a version with the same content, which does not conflict with the file's writer. */
+  public static void keepContent(Changes c, long inode) {
+    new Migration(c).slice(inode);
+    c.putFileMap(inode, new ExtentTable(c, inode).map());
+  }
+}

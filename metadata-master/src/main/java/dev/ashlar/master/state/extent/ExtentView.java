@@ -1,0 +1,178 @@
+package dev.ashlar.master.state.extent;
+
+import dev.ashlar.master.state.table.Encoding;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.ExtentRows.MapTotals;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.SliceRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply.Range;
+import dev.ashlar.protocol.message.ExtentReply.Usage;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/** Reads extent maps. Rows in the format of level 1 appear as the extents they will migrate to. */
+public final class ExtentView {
+  private static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
+
+  private final Tables t;
+
+  public ExtentView(Tables t) {
+    this.t = t;
+  }
+
+  /** All extents of a range that ends at {@code end}, in order and clipped to it. */
+  public record Page(List<ExtentRow> extents, long end) {}
+
+  /** Resolves {@link ExtentCommand#LATEST}, and refuses a version that is not complete. */
+  public long readable(long inode, long version) {
+    if (version == ExtentCommand.LATEST) {
+      return Inodes.file(t, inode).attr().version();
+    }
+    FileMap map = t.fileMap(inode);
+    long newest =
+        t.inode(inode) != null
+            ? Inodes.file(t, inode).attr().version()
+            : map == null ? ExtentCommand.LATEST : map.version();
+    if (version > newest || (map == null ? version != newest : !map.readable().contains(version))) {
+      throw new Refusal(
+          ErrorCode.VERSION_GONE,
+          Inodes.path(t, inode)
+              + ": version "
+              + version
+              + " is no longer available because the file was changed or removed: open it again"
+              + (t.level() < FeatureLevel.EXTENTS
+                  ? " (after 'ashlar upgrade', readers keep the version they opened)"
+                  : ""));
+    }
+    return version;
+  }
+
+  /** Up to {@code limit} extents of a {@link #readable} version in a range. */
+  public Page page(long inode, long version, long from, long to, int limit) {
+    List<ExtentRow> found = new ArrayList<>();
+    if (from >= to) {
+      return new Page(found, to);
+    }
+    FileMap map = t.fileMap(inode);
+    long end = to;
+    if (map != null) {
+      end = collect(Table.EXTENTS, inode, version, from, end, limit, found);
+      if (version < map.version()) {
+        end = collect(Table.RETIRED_EXTENTS, inode, version, from, end, limit, found);
+      }
+    }
+    found.addAll(unmigrated(inode, from, end, limit + 1));
+    found.sort(Comparator.comparingLong(ExtentRow::offset));
+    long complete = found.size() > limit ? Math.min(end, found.get(limit).offset()) : end;
+    return new Page(
+        found.stream().filter(e -> e.offset() < complete).map(e -> e.clip(from, complete)).toList(),
+        complete);
+  }
+
+  /** Adds one table's extents of a version; returns the offset up to which none is missing. */
+  private long collect(
+      Table table, long inode, long version, long from, long to, int limit, List<ExtentRow> found) {
+    long[] end = {to};
+    int[] seen = {0};
+    t.scan(
+        table.key(inode),
+        table.key(inode, from + 1),
+        (_, value) -> {
+          ExtentRow extent = Encoding.decode(ExtentRow.class, value);
+          if (!extent.isCurrent() && !extent.belongsTo(version)) {
+            // Extents of different versions overlap, so one that ends later may still start
+            // earlier.
+            return extent.end() - MAX_EXTENT_BYTES < to;
+          }
+          if (extent.offset() >= to || seen[0]++ == limit) {
+            end[0] = Math.min(to, extent.offset());
+            return false;
+          }
+          if (extent.belongsTo(version)) {
+            found.add(extent);
+          }
+          return true;
+        });
+    return end[0];
+  }
+
+  /** The slice and up to {@code limit} level-1 chunk rows that overlap a range. */
+  List<ExtentRow> unmigrated(long inode, long from, long to, int limit) {
+    List<ExtentRow> found = new ArrayList<>();
+    SliceRow slice = t.slice(inode);
+    if (slice != null && from < slice.length()) {
+      found.add(
+          ExtentRow.of(
+              0, slice.length(), Objects.requireNonNull(t.chunk(slice.pack(), 0)), slice.offset()));
+    }
+    List<Found<ChunkRow>> first = t.chunks(inode, 0, 1);
+    if (!first.isEmpty()) {
+      // The file's own policy may have changed since these rows were written.
+      long chunkBytes = Policies.of(t.policyOf(first.getFirst().row().group())).chunkBytes();
+      t.scan(
+          Table.CHUNKS.key(inode),
+          Table.CHUNKS.key(inode, from / chunkBytes),
+          (key, value) -> {
+            ChunkRow row = Encoding.decode(ChunkRow.class, value);
+            ExtentRow extent = ExtentRow.of(Tables.index(key) * chunkBytes, row.validLength(), row);
+            if (extent.end() > from && extent.offset() < to) {
+              found.add(extent);
+            }
+            return extent.offset() < to && found.size() < limit;
+          });
+    }
+    return found;
+  }
+
+  /** The totals of a file. Seams are counted only between migrated extents. */
+  public Usage usage(Attr file) {
+    FileMap map = t.fileMap(file.inode());
+    MapTotals totals = map == null ? MapTotals.EMPTY : map.totals();
+    for (ExtentRow extent : unmigrated(file.inode(), 0, Long.MAX_VALUE, Integer.MAX_VALUE)) {
+      totals = totals.count(t.policyOf(extent.group()), extent.length(), 0, 1);
+    }
+    return new Usage(
+        totals.bytes(), totals.extents(), totals.seams(), totals.foreignBytes(file.policy()));
+  }
+
+  /** The referenced ranges of a migrated chunk, in order, with overlaps and neighbours joined. */
+  public List<Range> liveRanges(long chunk) {
+    NavigableMap<Long, Long> ends = new TreeMap<>();
+    byte[] prefix = Table.CHUNK_REFERENCES.key(chunk);
+    t.scan(
+        prefix,
+        prefix,
+        (_, value) -> {
+          Range range = Encoding.decode(Range.class, value);
+          ends.merge(range.offset(), range.offset() + range.length(), Math::max);
+          return true;
+        });
+    List<Range> ranges = new ArrayList<>();
+    ends.forEach((start, end) -> {
+      if (ranges.isEmpty() || ranges.getLast().offset() + ranges.getLast().length() < start) {
+        ranges.add(new Range(start, end - start));
+      } else {
+        Range last = ranges.removeLast();
+        ranges.add(new Range(last.offset(), Math.max(last.length(), end - last.offset())));
+      }
+    });
+    return ranges;
+  }
+}

@@ -1,0 +1,77 @@
+package dev.ashlar.master.state.extent;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.message.Attr;
+import java.util.List;
+
+/** Drops the extents of old versions and of deleted files once the leader finds them unpinned. */
+public final class Reclamation {
+  /** The most extents that one command drops. */
+  public static final int ROWS_PER_COMMAND = 1_024;
+
+  private final Changes c;
+
+  public Reclamation(Changes c) {
+    this.c = c;
+  }
+
+  /**
+   * Retired extents of a file, given by their end offsets and versions at death.
+   *
+   * @param keep the versions that readers may still ask for
+   */
+  public record Batch(long inode, ReadableVersions keep, long[] ends, long[] deaths) {}
+
+  /** Marks the map of a file that is being deleted. Its extents stay until {@link #purge}. */
+  public void markDeleted(Attr file) {
+    if (file.size() > 0 || c.fileMap(file.inode()) != null) {
+      new Migration(c).slice(file.inode());
+      c.putFileMap(file.inode(), new ExtentTable(c, file.inode()).map().deletedAt(file.version()));
+    }
+  }
+
+  /** Gives up the versions that are not kept, and drops the named extents that only those had. */
+  public void reclaim(Batch batch) {
+    FileMap map = c.fileMap(batch.inode);
+    if (map == null) {
+      return;
+    }
+    ReadableVersions readable = map.readable().intersect(batch.keep);
+    c.putFileMap(batch.inode, map.withReadable(readable));
+    ExtentTable table = new ExtentTable(c, batch.inode);
+    for (int i = 0; i < batch.ends.length; i++) {
+      ExtentRow extent = table.find(batch.ends[i], batch.deaths[i]);
+      if (extent != null && !extent.isCurrent() && !readable.needs(extent)) {
+        table.remove(extent);
+      }
+    }
+  }
+
+  /** Drops extents of deleted files, up to {@link #ROWS_PER_COMMAND} in all. */
+  public void purge(long[] inodes) {
+    int budget = ROWS_PER_COMMAND;
+    for (long inode : inodes) {
+      FileMap map = c.fileMap(inode);
+      if (budget <= 0 || map == null || !map.deleted()) {
+        continue;
+      }
+      c.putFileMap(inode, map.withReadable(ReadableVersions.NONE));
+      new Migration(c).range(inode, 0, Long.MAX_VALUE, budget);
+      ExtentTable table = new ExtentTable(c, inode);
+      for (byte[] prefix : List.of(Table.EXTENTS.key(inode), Table.RETIRED_EXTENTS.key(inode))) {
+        for (Found<ExtentRow> found : c.page(ExtentRow.class, prefix, prefix, budget)) {
+          table.remove(found.row());
+          budget--;
+        }
+      }
+      if (budget > 0) {
+        c.removeFileMap(inode);
+      }
+    }
+  }
+}
