@@ -26,6 +26,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -460,6 +464,24 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** One page of files with their chunks, for fsck. */
   public MasterReply.Files scanFiles(MasterRequest.ScanFiles asked) throws AshlarException {
     return masters.query(asked, MasterReply.Files.class);
+  }
+
+  /** A page of files with the chunks they refer to; unlike {@link #scanFiles}, for any layout. */
+  public ExtentReply.ContentPage scanContent(ExtentRequest.ScanContent request)
+      throws AshlarException {
+    return masters.query(request, ExtentReply.ContentPage.class);
+  }
+
+  /** One chunk of {@link #scanContent} as it is now; NOT_FOUND if no file refers to it any more. */
+  public ExtentReply.Chunk inspectChunk(long group, long chunk) throws AshlarException {
+    return masters
+        .query(new ExtentRequest.InspectChunk(group, chunk), ExtentReply.ChunkState.class)
+        .chunk();
+  }
+
+  /** The cluster's feature level and the progress of its migration. */
+  public FeatureReply.Features features() throws AshlarException {
+    return masters.query(new FeatureRequest.GetFeatures(), FeatureReply.Features.class);
   }
 
   /** Tells the masters that a block cannot be read: they have it checked and rebuilt. */

@@ -9,10 +9,10 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -74,8 +74,20 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   }
 
   @Override
-  public MasterReply.Files scanFiles(ScanFiles asked) throws AshlarException {
-    return fs.scanFiles(asked);
+  public ContentPage scanContent(ScanContent request) throws AshlarException {
+    return fs.scanContent(request);
+  }
+
+  @Override
+  public @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException {
+    try {
+      return fs.inspectChunk(group, chunk).place();
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_FOUND) {
+        return null;
+      }
+      throw e;
+    }
   }
 
   @Override

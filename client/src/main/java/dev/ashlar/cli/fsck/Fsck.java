@@ -9,24 +9,24 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ExtentReply.Chunk;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -64,8 +64,14 @@ public final class Fsck {
   private final AtomicLong verifiedBytes = new AtomicLong();
   private final List<Stranger> garbage = new ArrayList<>();
 
-  /** Packs whose bytes cannot be had, and why. */
-  private final Map<Long, Problem> lostPacks = new HashMap<>();
+  /** A chunk is checked once, however many files refer to it. */
+  private final ChunkIdSet checked = new ChunkIdSet();
+
+  /** Unreadable chunks by id: every file that refers to one is named. */
+  private final Map<Long, Problem> losses = new HashMap<>();
+
+  /** The unreadable chunks already reported for the file that is being checked. */
+  private final Set<Long> reported = new HashSet<>();
 
   private long files;
   private long chunks;
@@ -79,6 +85,9 @@ public final class Fsck {
    * @param gone whether that is known; if not, its disk merely does not answer
    */
   private record Fault(Problem problem, boolean gone) {}
+
+  /** Where a chunk was met, and how it is encoded. */
+  private record ChunkUse(String path, int index, Policy policy) {}
 
   /** A block that no file needs. */
   private record Stranger(long disk, BlockEntry entry) {}
@@ -110,31 +119,14 @@ public final class Fsck {
             sentence ->
                 findings.add(
                     new Problem(Problem.Kind.UNVERIFIED, "", -1, "", -1, "", "", sentence)));
-    Set<Long> packs = new TreeSet<>(); // that hold bytes of selected files
-    for (ScanFiles ask = ScanFiles.all(PAGE); ask != null; ) {
-      MasterReply.Files page = cluster.scanFiles(ask);
-      for (MasterReply.FileChunks file : page.files()) {
-        long inode = file.attr().inode();
-        if (selected == null || selected.test(inode)) {
-          file(file, ask.continues(inode), verify, verifying);
-          if (selected != null && file.pack() != 0) {
-            packs.add(file.pack());
-          }
-        } else {
-          file.chunks().forEach(c -> need(file.attr(), c));
+    for (ScanContent request = ScanContent.all(PAGE); request != null; ) {
+      ContentPage page = cluster.scanContent(request);
+      for (FileContent file : page.files()) {
+        if (selected == null || selected.test(file.attr().inode())) {
+          file(file, verify, verifying);
         }
       }
-      ask = page.next(PAGE);
-    }
-    for (long pack : packs) {
-      for (MasterReply.FileChunks found : cluster.scanFiles(ScanFiles.of(pack)).files()) {
-        if (found.attr().inode() == pack) {
-          file(found, false, verify, verifying);
-        }
-      }
-    }
-    if (!lostPacks.isEmpty()) {
-      nameLostFiles(selected);
+      request = page.next();
     }
     verifying.join();
     if (selected == null) {
@@ -156,22 +148,6 @@ public final class Fsck {
         verifiedBytes.get(),
         counts,
         findings.kept());
-  }
-
-  /** What is lost with a pack are its files: each is named, and the pack is not. */
-  private void nameLostFiles(@Nullable LongPredicate selected) throws IOException {
-    for (ScanFiles ask = ScanFiles.all(PAGE); ask != null; ) {
-      MasterReply.Files page = cluster.scanFiles(ask);
-      for (MasterReply.FileChunks file : page.files()) {
-        long inode = file.attr().inode();
-        Problem p = lostPacks.get(file.pack());
-        if (p != null && !ask.continues(inode) && (selected == null || selected.test(inode))) {
-          findings.add(
-              new Problem(p.kind(), file.path(), p.index(), p.chunk(), -1, "", "", p.detail()));
-        }
-      }
-      ask = page.next(PAGE);
-    }
   }
 
   private void listDisks() throws IOException {
@@ -227,17 +203,6 @@ public final class Fsck {
     return addresses.getOrDefault(server, server);
   }
 
-  /** Notes what a file that is not checked needs. */
-  private void need(Attr attr, ChunkPlace c) {
-    Policy policy = Policy.parse(attr.policy());
-    long stored = BlockLayout.storedMask(policy, c.storedLength());
-    for (int i = 0; i < policy.width(); i++) {
-      if ((stored >>> i & 1) != 0) {
-        find(c, i);
-      }
-    }
-  }
-
   /** The entry of a block on its disk, noted as needed; null if it is not there. */
   private @Nullable BlockEntry find(ChunkPlace c, int i) {
     DiskBlocks blocks = listed.get(c.blocks().get(i).disk());
@@ -249,50 +214,54 @@ public final class Fsck {
     return blocks.entry(at);
   }
 
-  /**
-   * @param continued whether its first chunks were on an earlier page
-   */
-  private void file(MasterReply.FileChunks file, boolean continued, boolean verify, Tasks verifying)
-      throws IOException {
-    boolean pack = file.attr().type() == FileType.PACK; // its bytes are those of its files
-    if (!pack && !continued) {
+  private void file(FileContent file, boolean verify, Tasks verifying) throws IOException {
+    if (!file.continued()) {
       files++;
       bytes += file.attr().size();
+      reported.clear();
+      progress.expect(1, 0);
     }
-    long toVerify = file.chunks().stream().mapToLong(ChunkPlace::validLength).sum();
-    progress.expect(continued ? 0 : 1, verify ? toVerify : 0);
-    for (ChunkPlace c : file.chunks()) {
-      chunks++;
-      List<Fault> faults = faults(file, c);
-      if (!faults.isEmpty()) {
-        for (Problem p : again(file, c, faults)) {
-          if (pack && p.kind().isLoss()) {
-            lostPacks.put(file.attr().inode(), p);
-          } else {
-            findings.add(p);
-          }
+    for (Chunk chunk : file.chunks()) {
+      ChunkPlace c = chunk.place();
+      ChunkUse use = new ChunkUse(file.path(), c.index(), Policy.parse(chunk.policy()));
+      Problem loss = losses.get(c.chunk());
+      if (checked.add(c.chunk())) {
+        check(use, c);
+        if (verify) {
+          progress.expect(0, c.storedLength());
+          verifying.start(file.path() + ", chunk " + c.index(), () -> verify(use, c));
         }
-      }
-      if (verify) {
-        verifying.start(file.path() + ", chunk " + c.index(), () -> verify(file, c));
+      } else if (loss != null && reported.add(c.chunk())) {
+        findings.add(problem(loss.kind(), use, c, -1, loss.detail()));
       }
     }
-    if (!continued) {
+    if (!file.continued()) {
       progress.file();
     }
   }
 
+  private void check(ChunkUse use, ChunkPlace c) throws IOException {
+    chunks++;
+    for (Problem p : again(use, c, faults(use, c))) {
+      if (p.kind().isLoss()) {
+        losses.put(c.chunk(), p);
+        reported.add(c.chunk());
+      }
+      findings.add(p);
+    }
+  }
+
   /** What is wrong with a chunk as far as the lists tell. */
-  private List<Fault> faults(MasterReply.FileChunks file, ChunkPlace c) {
+  private List<Fault> faults(ChunkUse use, ChunkPlace c) {
     List<Fault> faults = new ArrayList<>();
-    for (int i : stored(file, c)) {
+    for (int i : stored(use, c)) {
       BlockPlace place = c.blocks().get(i);
       Fault fault =
           !place.exists()
-              ? nowhere(file, c, i)
+              ? nowhere(use, c, i)
               : !listed.containsKey(place.disk())
-                  ? away(file, c, i)
-                  : compare(file, c, i, find(c, i));
+                  ? away(use, c, i)
+                  : compare(use, c, i, find(c, i));
       if (fault != null) {
         faults.add(fault);
       }
@@ -301,30 +270,29 @@ public final class Fsck {
   }
 
   /** The blocks that a chunk has. */
-  private static List<Integer> stored(MasterReply.FileChunks file, ChunkPlace c) {
-    Policy policy = Policy.parse(file.attr().policy());
+  private static List<Integer> stored(ChunkUse use, ChunkPlace c) {
+    Policy policy = use.policy();
     long stored = BlockLayout.storedMask(policy, c.storedLength());
     return IntStream.range(0, policy.width()).filter(i -> (stored >>> i & 1) != 0).boxed().toList();
   }
 
-  private Fault nowhere(MasterReply.FileChunks file, ChunkPlace c, int i) {
-    String detail = "the block is nowhere at present and waits to be rebuilt";
-    return new Fault(problem(Problem.Kind.DEGRADED, file, c, i, detail), true);
+  private Fault nowhere(ChunkUse use, ChunkPlace c, int i) {
+    String detail = "the block is on no disk and is waiting to be rebuilt";
+    return new Fault(problem(Problem.Kind.DEGRADED, use, c, i, detail), true);
   }
 
-  private Fault away(MasterReply.FileChunks file, ChunkPlace c, int i) {
-    String detail = "the block's disk is out of reach";
-    return new Fault(problem(Problem.Kind.DEGRADED, file, c, i, detail), false);
+  private Fault away(ChunkUse use, ChunkPlace c, int i) {
+    String detail = "the block's disk is unreachable";
+    return new Fault(problem(Problem.Kind.DEGRADED, use, c, i, detail), false);
   }
 
   /** Compares a block on its disk, null if it is not there, with what was committed. */
-  private @Nullable Fault compare(
-      MasterReply.FileChunks file, ChunkPlace c, int i, @Nullable BlockEntry entry) {
+  private @Nullable Fault compare(ChunkUse use, ChunkPlace c, int i, @Nullable BlockEntry entry) {
     if (entry == null) {
       return new Fault(
-          problem(Problem.Kind.MISSING, file, c, i, "the disk does not have the block"), true);
+          problem(Problem.Kind.MISSING, use, c, i, "the disk does not have the block"), true);
     }
-    Policy policy = Policy.parse(file.attr().policy());
+    Policy policy = use.policy();
     long length = BlockLayout.blockLength(policy, c.storedLength(), i);
     if (entry.sealed() && entry.length() == length && entry.root() == c.roots()[i]) {
       return null;
@@ -332,7 +300,7 @@ public final class Fsck {
     return new Fault(
         problem(
             Problem.Kind.WRONG,
-            file,
+            use,
             c,
             i,
             "the disk has "
@@ -351,12 +319,12 @@ public final class Fsck {
    * Looks at a chunk that seems wrong as it is now: it may have changed since the disks were
    * listed, and again while it was looked at.
    */
-  private List<Problem> again(MasterReply.FileChunks file, ChunkPlace c, List<Fault> suspected)
+  private List<Problem> again(ChunkUse use, ChunkPlace c, List<Fault> suspected)
       throws IOException {
     ChunkPlace seen = c;
     List<Fault> faults = suspected;
     for (int look = 0; look < LOOKS && !faults.isEmpty(); look++) {
-      ChunkPlace now = now(file, c.index());
+      ChunkPlace now = cluster.inspect(c.group(), c.chunk());
       if (now == null) {
         return List.of(); // removed, or cut off meanwhile
       }
@@ -366,37 +334,23 @@ public final class Fsck {
       }
       faults =
           ask(
-              file,
+              use,
               now,
-              changed ? stored(file, now) : faults.stream().map(f -> f.problem().block()).toList());
+              changed ? stored(use, now) : faults.stream().map(f -> f.problem().block()).toList());
       seen = now;
     }
-    return problems(file, seen, faults);
-  }
-
-  /** A chunk as it is now, null if it is no more. */
-  private @Nullable ChunkPlace now(MasterReply.FileChunks file, int index) throws IOException {
-    long inode = file.attr().inode();
-    for (MasterReply.FileChunks f :
-        cluster.scanFiles(new ScanFiles(inode - 1, 1, index, 1)).files()) {
-      for (ChunkPlace c : f.chunks()) {
-        if (f.attr().inode() == inode && c.index() == index) {
-          return c;
-        }
-      }
-    }
-    return null;
+    return problems(use, seen, faults);
   }
 
   /** What is wrong with these blocks, each asked for on its server. */
-  private List<Fault> ask(MasterReply.FileChunks file, ChunkPlace c, List<Integer> blocks) {
+  private List<Fault> ask(ChunkUse use, ChunkPlace c, List<Integer> blocks) {
     List<Fault> faults = new ArrayList<>();
     for (int i : blocks) {
       BlockPlace place = c.blocks().get(i);
       Fault fault =
           !place.exists()
-              ? nowhere(file, c, i)
-              : !place.reachable() ? away(file, c, i) : ask(file, c, i);
+              ? nowhere(use, c, i)
+              : !place.reachable() ? away(use, c, i) : ask(use, c, i);
       if (fault != null) {
         faults.add(fault);
       }
@@ -404,28 +358,27 @@ public final class Fsck {
     return faults;
   }
 
-  private @Nullable Fault ask(MasterReply.FileChunks file, ChunkPlace c, int i) {
+  private @Nullable Fault ask(ChunkUse use, ChunkPlace c, int i) {
     BlockPlace place = c.blocks().get(i);
     BlockKey key = new BlockKey(c.chunk(), c.version(), i);
     try {
       ChunkReply.BlockInfo b = cluster.statBlock(place.server(), place.disk(), key);
       return compare(
-          file, c, i, new BlockEntry(key, c.group(), b.length(), b.root(), b.epoch(), b.sealed()));
+          use, c, i, new BlockEntry(key, c.group(), b.length(), b.root(), b.epoch(), b.sealed()));
     } catch (AshlarException e) {
       return switch (e.code()) {
-        case VERSION_GONE, NOT_FOUND -> compare(file, c, i, null);
+        case VERSION_GONE, NOT_FOUND -> compare(use, c, i, null);
         case DISK_FAILED ->
-            new Fault(problem(Problem.Kind.MISSING, file, c, i, Program.explain(e)), true);
-        case CORRUPT ->
-            new Fault(problem(Problem.Kind.WRONG, file, c, i, Program.explain(e)), true);
-        default -> away(file, c, i);
+            new Fault(problem(Problem.Kind.MISSING, use, c, i, Program.explain(e)), true);
+        case CORRUPT -> new Fault(problem(Problem.Kind.WRONG, use, c, i, Program.explain(e)), true);
+        default -> away(use, c, i);
       };
     }
   }
 
   /** The faults of a chunk, after what they mean together. */
-  private List<Problem> problems(MasterReply.FileChunks file, ChunkPlace c, List<Fault> faults) {
-    Policy policy = Policy.parse(file.attr().policy());
+  private List<Problem> problems(ChunkUse use, ChunkPlace c, List<Fault> faults) {
+    Policy policy = use.policy();
     List<Problem> problems = new ArrayList<>();
     if (faults.size() > policy.m()) {
       long gone = faults.stream().filter(Fault::gone).count();
@@ -433,15 +386,15 @@ public final class Fsck {
       problems.add(
           problem(
               lost ? Problem.Kind.LOST : Problem.Kind.AWAY,
-              file,
+              use,
               c,
               -1,
               (lost
-                      ? gone + " of " + stored(file, c).size() + " blocks cannot be used"
+                      ? gone + " of " + stored(use, c).size() + " blocks cannot be used"
                       : faults.size()
                           + " of "
-                          + stored(file, c).size()
-                          + " blocks cannot be had now, "
+                          + stored(use, c).size()
+                          + " blocks are unavailable, "
                           + (faults.size() - gone)
                           + " of them only because their servers do not answer")
                   + ", and "
@@ -455,27 +408,27 @@ public final class Fsck {
   }
 
   /** Reads a chunk where it is now: it may have moved or changed since it was listed. */
-  private void verify(MasterReply.FileChunks file, ChunkPlace listed) throws IOException {
+  private void verify(ChunkUse use, ChunkPlace listed) throws IOException {
     ChunkPlace c = listed;
     for (int look = 1; c != null; look++) { // null: removed, or cut off meanwhile
       try {
-        verified(file, c, cluster.verify(file.attr().policy(), c));
+        verified(use, c, cluster.verify(use.policy().toString(), c));
         return;
       } catch (AshlarException e) {
         boolean gone = e.code() == ErrorCode.VERSION_GONE || e.code() == ErrorCode.NOT_FOUND;
         if (!gone || look == LOOKS) {
-          verified(file, c, List.of(Program.explain(e)));
+          verified(use, c, List.of(Program.explain(e)));
           return;
         }
-        c = now(file, c.index());
+        c = cluster.inspect(c.group(), c.chunk());
       }
     }
   }
 
-  private void verified(MasterReply.FileChunks file, ChunkPlace c, List<String> wrong) {
-    wrong.forEach(w -> findings.add(problem(Problem.Kind.UNVERIFIED, file, c, -1, w)));
+  private void verified(ChunkUse use, ChunkPlace c, List<String> wrong) {
+    wrong.forEach(w -> findings.add(problem(Problem.Kind.UNVERIFIED, use, c, -1, w)));
     long length = 0;
-    Policy policy = Policy.parse(file.attr().policy());
+    Policy policy = use.policy();
     for (int i = 0; i < policy.width(); i++) {
       length += BlockLayout.blockLength(policy, c.storedLength(), i);
     }
@@ -571,14 +524,13 @@ public final class Fsck {
             "no file needs " + entry.block() + " of " + entry.length() + " bytes"));
   }
 
-  private Problem problem(
-      Problem.Kind kind, MasterReply.FileChunks file, ChunkPlace c, int block, String detail) {
+  private Problem problem(Problem.Kind kind, ChunkUse use, ChunkPlace c, int block, String detail) {
     BlockPlace place = block < 0 ? BlockPlace.NOWHERE : c.blocks().get(block);
     ClusterStatus.Disk disk = disks.get(place.disk());
     return new Problem(
         kind,
-        file.path(),
-        c.index(),
+        use.path(),
+        use.index(),
         Long.toHexString(c.chunk()),
         block,
         disk == null ? "" : disk.server(),

@@ -5,18 +5,22 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** What fsck asks of masters and chunk servers. Nothing here changes anything. Thread-safe. */
 public interface FsckCluster {
   ClusterStatus status() throws AshlarException;
 
-  MasterReply.Files scanFiles(ScanFiles asked) throws AshlarException;
+  ContentPage scanContent(ScanContent request) throws AshlarException;
+
+  /** A chunk as it is now, or null if no file refers to it any more. */
+  @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException;
 
   /**
    * @param server host:port

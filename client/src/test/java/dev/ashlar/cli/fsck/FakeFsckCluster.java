@@ -11,13 +11,17 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentReply.Chunk;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -149,28 +153,50 @@ final class FakeFsckCluster implements FsckCluster {
         0);
   }
 
-  /** Pages of two files, with two chunks of each. */
+  /** Pages of one file, with at most two chunks. */
   @Override
-  public synchronized MasterReply.Files scanFiles(ScanFiles asked) {
-    if (asked.limit() == 1) {
-      Runnable change = beforeSecondLook;
-      beforeSecondLook = () -> {};
-      change.run();
+  public synchronized ContentPage scanContent(ScanContent request) {
+    Long inode = files.ceilingKey(request.inode());
+    if (inode == null) {
+      return new ContentPage(List.of(), null);
     }
-    List<MasterReply.FileChunks> page = new ArrayList<>();
-    for (MasterReply.FileChunks f : files.tailMap(asked.after(), false).values()) {
-      if (page.size() == Math.min(asked.limit(), 2)) {
-        return new MasterReply.Files(page, true, 0);
-      }
-      int first = asked.continues(f.attr().inode()) ? asked.firstChunk() : 0;
-      List<ChunkPlace> left = f.chunks().stream().filter(c -> c.index() >= first).toList();
-      List<ChunkPlace> sent = left.stream().limit(asked.chunks() == 0 ? 2 : 1).toList();
-      page.add(new MasterReply.FileChunks(f.attr(), f.path(), sent, f.pack()));
-      if (sent.size() < left.size()) {
-        return new MasterReply.Files(page, true, left.get(sent.size()).index());
-      }
-    }
-    return new MasterReply.Files(page, false, 0);
+    MasterReply.FileChunks file = files.get(inode);
+    long first = request.offset() / LENGTH;
+    List<Chunk> chunks =
+        file.chunks().stream()
+            .skip(first)
+            .limit(2)
+            .map(c -> new Chunk(POLICY.toString(), c, false))
+            .toList();
+    return new ContentPage(
+        List.of(new FileContent(file.attr(), file.path(), first > 0, chunks)),
+        first + 2 < file.chunks().size()
+            ? new ScanContent(inode, (first + 2) * LENGTH, 1)
+            : new ScanContent(inode + 1, 0, 1));
+  }
+
+  @Override
+  public synchronized ChunkPlace inspect(long group, long chunk) {
+    Runnable change = beforeSecondLook;
+    beforeSecondLook = () -> {};
+    change.run();
+    return files.values().stream()
+        .flatMap(f -> f.chunks().stream())
+        .filter(c -> c.chunk() == chunk)
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Adds a file that refers to the chunk of {@code source} so many times. */
+  void share(long inode, long source, int times) {
+    Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, LENGTH, 1, 0, 0, 0, "mirror-3");
+    files.put(
+        inode,
+        new MasterReply.FileChunks(
+            attr,
+            "/f" + inode,
+            Collections.nCopies(times, files.get(source).chunks().getFirst()),
+            0));
   }
 
   @Override

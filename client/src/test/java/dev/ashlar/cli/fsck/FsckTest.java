@@ -7,10 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.TestTerminal;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import java.io.IOException;
@@ -20,7 +18,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -220,50 +217,26 @@ class FsckTest {
     cluster.files.put(inode, new MasterReply.FileChunks(f.attr(), f.path(), List.of(changed), 0));
   }
 
-  /** Under a path, a pack is checked for the files that have bytes in it, and only for these. */
   @Test
-  void thePackOfASelectedFileIsChecked() throws IOException {
-    MasterReply.FileChunks pack = Objects.requireNonNull(cluster.files.get(2L));
-    cluster.files.put(
-        2L, new MasterReply.FileChunks(typed(pack.attr(), FileType.PACK), "", pack.chunks(), 0));
-    for (long inode : new long[] {1, 5}) {
-      MasterReply.FileChunks f = Objects.requireNonNull(cluster.files.get(inode));
-      cluster.files.put(
-          inode, new MasterReply.FileChunks(f.attr(), f.path(), List.of(), inode == 1 ? 2 : 0));
-      cluster.disk(0).remove(new BlockKey(inode, 1, 0));
-    }
+  void aSharedChunkIsCheckedOnceAndUnderItsOwnPolicy() throws IOException {
+    cluster.share(6, 2, 3);
+    FsckReport all = run(true);
+    assertTrue(all.clean(), told::toString);
+    assertEquals(6, all.files());
+    assertEquals(5, all.verifiedChunks());
     cluster.disk(1).remove(new BlockKey(2, 1, 1));
-    FsckReport of1 = run("/f1", i -> i == 1, false);
-    assertEquals(Map.of(Problem.Kind.MISSING, 1L), of1.counts());
-    assertEquals(1, of1.files());
-    assertEquals(FakeFsckCluster.LENGTH, of1.bytes());
-    FsckReport of5 = run("/f5", i -> i == 5, false);
-    assertTrue(of5.clean());
+    assertEquals(Map.of(Problem.Kind.MISSING, 1L), run("/f6", i -> i == 6, false).counts());
+    assertTrue(run("/f5", i -> i == 5, false).clean());
   }
 
-  /** Nobody knows packs: what is lost are files, and each is named. */
   @Test
-  void everyFileOfALostPackIsNamed() throws IOException {
-    MasterReply.FileChunks pack = Objects.requireNonNull(cluster.files.get(3L));
-    cluster.files.put(
-        3L,
-        new MasterReply.FileChunks(
-            typed(pack.attr(), FileType.PACK), "pack 3 of /f1", pack.chunks(), 0));
-    Set<String> packed = new TreeSet<>();
-    for (long inode : new long[] {1, 2, 6, 7, 8}) {
-      cluster.file(inode);
-      MasterReply.FileChunks f = Objects.requireNonNull(cluster.files.get(inode));
-      cluster.files.put(inode, new MasterReply.FileChunks(f.attr(), f.path(), List.of(), 3));
-      packed.add(f.path());
-      for (int i = 0; i < 3; i++) {
-        cluster.disk(i).remove(new BlockKey(inode, 1, i));
-      }
-    }
+  void everyFileThatSharesALostChunkIsNamedOnce() throws IOException {
+    cluster.share(6, 3, 5);
+    cluster.share(7, 3, 1);
     cluster.disk(0).remove(new BlockKey(3, 1, 0));
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
-    FsckReport r = run(false);
-    assertEquals(Map.of(Problem.Kind.LOST, 5L, Problem.Kind.MISSING, 2L), r.counts());
-    assertEquals(packed, lost());
+    assertEquals(Map.of(Problem.Kind.LOST, 3L, Problem.Kind.MISSING, 2L), run(false).counts());
+    assertEquals(Set.of("/f3", "/f6", "/f7"), lost());
     told.clear();
     assertEquals(1, run("/f7", i -> i == 7, false).counts().get(Problem.Kind.LOST));
     assertEquals(Set.of("/f7"), lost());
@@ -287,10 +260,6 @@ class FsckTest {
     findings.add(new Problem(Problem.Kind.LOST, "/lost", 0, "", -1, "", "", ""));
     assertEquals("/lost", told.getLast().path());
     assertEquals("/lost", findings.kept().getLast().path());
-  }
-
-  private static Attr typed(Attr a, FileType type) {
-    return new Attr(a.inode(), type, 0, 0, 0, 0, a.size(), 1, 0, 0, 0, a.policy());
   }
 
   @Test
