@@ -1,6 +1,8 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -8,14 +10,18 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
-import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +36,30 @@ final class Invariants {
 
   Invariants(Cluster cluster) {
     this.cluster = cluster;
+  }
+
+  /** All files, each listed once per policy that it has chunks of, with that policy. */
+  static List<MasterReply.FileChunks> files(AshlarFileSystem fs) throws AshlarException {
+    List<MasterReply.FileChunks> files = new ArrayList<>();
+    for (ScanContent request = ScanContent.all(1_000); request != null; ) {
+      ContentPage page = fs.scanContent(request);
+      for (FileContent file : page.files()) {
+        Map<String, List<ChunkPlace>> byPolicy = new TreeMap<>();
+        byPolicy.put(file.attr().policy(), new ArrayList<>());
+        file.chunks()
+            .forEach(
+                c -> byPolicy.computeIfAbsent(c.policy(), _ -> new ArrayList<>()).add(c.place()));
+        byPolicy.forEach((policy, chunks) ->
+            files.add(
+                new MasterReply.FileChunks(
+                    Inodes.policy(file.attr(), policy, file.attr().changedNs()),
+                    file.path(),
+                    chunks,
+                    0)));
+      }
+      request = page.next();
+    }
+    return files;
   }
 
   /** The first thing that is wrong, null if nothing is. */
@@ -105,8 +135,7 @@ final class Invariants {
     }
     Set<String> paths = new TreeSet<>();
     for (MasterReply.FileChunks f : files) {
-      if (f.attr().type() != FileType.PACK
-          && (inodes.contains(f.attr().inode()) || inodes.contains(f.pack()))) {
+      if (inodes.contains(f.attr().inode())) {
         paths.add(f.path());
       }
     }

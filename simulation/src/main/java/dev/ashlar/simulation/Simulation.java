@@ -1,13 +1,9 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.PrintStream;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
@@ -201,7 +197,7 @@ final class Simulation {
       throw new Violation("The masters do not answer after a catastrophe");
     }
     List<String> lost = status.redundancy().lostFiles();
-    List<MasterReply.FileChunks> files = auditor.ask((fs, world) -> files(fs), 60 * S);
+    List<MasterReply.FileChunks> files = auditor.ask((fs, world) -> Invariants.files(fs), 60 * S);
     if (files == null) {
       throw new Violation("The masters do not list files after a catastrophe");
     }
@@ -250,21 +246,11 @@ final class Simulation {
     if (r.whole() < r.chunks() || r.missingBlocks() > 0) {
       return r.toString();
     }
-    List<MasterReply.FileChunks> files = auditor.ask((fs, world) -> files(fs), 60 * S);
+    List<MasterReply.FileChunks> files = auditor.ask((fs, world) -> Invariants.files(fs), 60 * S);
     if (files == null) {
       return "no list of files";
     }
     String forgotten = model.forgotten(files);
     return forgotten == null ? invariants.whole(files) : forgotten;
-  }
-
-  private static List<MasterReply.FileChunks> files(AshlarFileSystem fs) throws AshlarException {
-    List<MasterReply.FileChunks> files = new ArrayList<>();
-    for (ScanFiles ask = ScanFiles.all(1_000); ask != null; ) {
-      MasterReply.Files page = fs.scanFiles(ask);
-      files.addAll(page.files());
-      ask = page.next(1_000);
-    }
-    return files;
   }
 }

@@ -43,7 +43,7 @@ final class GroupScan {
     long kept;
     final List<Long> lostInodes = new ArrayList<>();
 
-    void add(ChunkHealth h, GroupHealth g, long inode) {
+    void add(ChunkHealth h, GroupHealth g, List<Long> files) {
       urgent |= h.urgent();
       kept |= h.kept();
       missingBlocks += Long.bitCount(h.stored() & ~h.available());
@@ -56,8 +56,10 @@ final class GroupScan {
       }
       if (h.lost(g)) {
         lost++;
-        if (lostInodes.size() < MAX_LOST_INODES && !lostInodes.contains(inode)) {
-          lostInodes.add(inode);
+        for (long inode : files) {
+          if (lostInodes.size() < MAX_LOST_INODES && !lostInodes.contains(inode)) {
+            lostInodes.add(inode);
+          }
         }
       } else if (!h.decodable(g)) {
         away++;
@@ -128,9 +130,12 @@ final class GroupScan {
     }
     List<Found<ChunkOwner>> page = t.page(ChunkOwner.class, prefix, start, rows);
     for (Found<ChunkOwner> f : page) {
-      ChunkRow row = t.chunk(f.row().inode(), f.row().index());
-      if (row != null && t.inode(f.row().inode()) != null) { // else the file is being deleted
-        look(ChunkHealth.of(row, g), g, f.row().inode(), found);
+      ChunkRow row = t.chunkById(g.group.id(), Keys.number(f.key(), 1));
+      if (row != null) {
+        ChunkHealth h = ChunkHealth.of(row, g);
+        List<Long> files =
+            h.lost(g) ? t.filesOfChunk(row.group(), row.chunk(), MAX_LOST_INODES) : List.of();
+        look(h, g, files, found);
       }
     }
     if (page.size() < rows) {
@@ -144,8 +149,8 @@ final class GroupScan {
     return page.size();
   }
 
-  private void look(ChunkHealth h, GroupHealth g, long inode, Consumer<RebuildTask> found) {
-    current.add(h, g, inode);
+  private void look(ChunkHealth h, GroupHealth g, List<Long> files, Consumer<RebuildTask> found) {
+    current.add(h, g, files);
     for (int i = 0; i < g.policy.width(); i++) {
       if (Chunks.has(h.doable(), i)) {
         found.accept(h.task(g, i, 0));

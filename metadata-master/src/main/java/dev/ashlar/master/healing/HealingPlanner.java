@@ -7,7 +7,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Policies;
-import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
@@ -195,8 +194,7 @@ public final class HealingPlanner {
    */
   private static @Nullable RebuildTask again(
       Tables t, ClusterView view, RebuildTask found, long turn) {
-    ChunkOwner owner = t.owner(found.group(), found.block().chunk());
-    ChunkRow row = owner == null ? null : t.chunk(owner.inode(), owner.index());
+    ChunkRow row = t.chunkById(found.group(), found.block().chunk());
     if (row == null || row.version() != found.block().version()) {
       return null;
     }

@@ -11,11 +11,14 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.content.SpaceReserve;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -24,7 +27,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,13 +55,18 @@ public final class Leader {
   private final RollbackGuard rollback;
   private final DiskAdmission admission;
   private final Leases leases;
+  private final ContentService content;
+  private final ContentMaintenance contentMaintenance;
   private final Reports reports;
   private final Healing healing;
   private final Deleting deleting;
   private final Housekeeping housekeeping;
   private final Map<LogCommand, Long> proposed = new HashMap<>();
   private final Object placing = new Object();
-  private @Nullable Placed placed;
+
+  /** By whether the reserved capacity may be used. */
+  private final Map<Boolean, Placed> placed = new HashMap<>();
+
   private final Pulse pulse;
   private volatile List<String> masters = List.of();
 
@@ -101,6 +108,8 @@ public final class Leader {
     health.register(_ -> rollback.healthReasons());
     admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
     health.register(admission::healthReasons);
+    content = new ContentService(metadata, leases);
+    contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing = new Healing(metadata, liveness, board, strays, signing, clock, poke);
@@ -123,6 +132,10 @@ public final class Leader {
 
   public HealthMonitor health() {
     return health;
+  }
+
+  public ContentService content() {
+    return content;
   }
 
   public Leases leases() {
@@ -163,6 +176,7 @@ public final class Leader {
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("heal", () -> healing.run(topology));
     duty("delete", () -> deleting.run(topology));
+    duty("migrate and reclaim extents", contentMaintenance::run);
   }
 
   /** Nobody is held to have been silent while this process could not hear. */
@@ -248,6 +262,9 @@ public final class Leader {
   }
 
   private Command chosen(Command command) throws AshlarException {
+    if (command instanceof ExtentCommand extents) {
+      return ExtentAllocations.fill(extents, metadata, this::groups);
+    }
     Policy policy = metadata.read(txn -> new Queries(txn).placementPolicy(command));
     if (policy == null) {
       return Queries.fill(command, null, placement(false), metadata.world().random());
@@ -261,7 +278,7 @@ public final class Leader {
       if (command instanceof Command.CommitPack c) {
         return Queries.staging(c, new long[0]); // nothing is staged for more files, that is all
       }
-      if (!makeGroups(policy)) {
+      if (!makeGroups(policy, false)) {
         throw e.code() == ErrorCode.RETRY ? unavailable(e) : e;
       }
       return choose(command, policy, true);
@@ -291,23 +308,48 @@ public final class Leader {
     }
   }
 
-  private Placement placement(boolean fresh) {
+  private long[] groups(Policy policy, Allocation a, boolean mayWait) throws AshlarException {
+    try {
+      return choose(policy, a, false);
+    } catch (AshlarException e) {
+      if (!mayWait) {
+        throw e;
+      }
+      makeGroups(policy, a.useReserve());
+      return choose(policy, a, true);
+    }
+  }
+
+  private long[] choose(Policy policy, Allocation a, boolean fresh) throws AshlarException {
     synchronized (placing) {
-      Placed p = placed;
+      return placement(fresh, a.useReserve())
+          .choose(policy, a.count(), a.avoidGroups(), metadata.world().random());
+    }
+  }
+
+  private Placement placement(boolean fresh) {
+    return placement(fresh, false);
+  }
+
+  private Placement placement(boolean fresh, boolean useReserve) {
+    synchronized (placing) {
+      Placed p = placed.get(useReserve);
       if (p == null || fresh || clock.getAsLong() - p.atNs >= PLACEMENT_NS) {
         Topology t = fresh ? metadata.reload() : metadata.topology();
         liveness.topology(t);
-        p = new Placed(new Placement(t, liveness.snapshot()), clock.getAsLong());
-        placed = p;
+        ClusterView view =
+            useReserve ? liveness.snapshot() : SpaceReserve.excludedFrom(liveness.snapshot());
+        p = new Placed(new Placement(t, view), clock.getAsLong());
+        placed.put(useReserve, p);
       }
       return p.placement;
     }
   }
 
-  private boolean makeGroups(Policy policy) throws AshlarException {
+  private boolean makeGroups(Policy policy, boolean useReserve) throws AshlarException {
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     synchronized (placing) {
-      groups.addAll(placement(true).missingGroups(policy, true));
+      groups.addAll(placement(true, useReserve).missingGroups(policy, true));
     }
     for (LogCommand.CreateGroup g : groups) {
       metadata.decide(g);

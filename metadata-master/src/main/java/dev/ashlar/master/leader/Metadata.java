@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -86,11 +87,14 @@ public final class Metadata {
           Command.Allocate _ ->
           store.full();
       case CloneRange _ -> store.full();
-      case AllocateChunks a when a.allocation().count() > 0 && !a.allocation().useReserve() ->
-          store.full();
+      case AllocateChunks a -> noSpace(a.allocation());
       case Command.CommitPack p when !p.files().isEmpty() -> store.full();
       default -> "";
     };
+  }
+
+  String noSpace(Allocation allocation) {
+    return allocation.count() == 0 || allocation.useReserve() ? "" : store.full();
   }
 
   /** The feature level that this master has applied. */

@@ -13,6 +13,8 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -111,6 +113,10 @@ final class Front implements RpcHandler {
         leader.leases().heard(k.client(), k.epochs(), k.pins(), k.agesMs());
         current(r, node, () -> answer(request, node, leader));
       }
+      case ExtentRequest.Renew m -> {
+        leader.content().heard(m);
+        current(r, node, () -> answer(request, node, leader));
+      }
       default -> current(r, node, () -> answer(request, node, leader));
     }
   }
@@ -138,6 +144,10 @@ final class Front implements RpcHandler {
       case MasterRequest.Lookup _, MasterRequest.GetAttr _ -> true;
       case MasterRequest.Resolve walk -> walk.path().length() <= SHORT_PATH;
       case MasterRequest.GetLayout l -> l.count() <= FEW_CHUNKS;
+      case ExtentRequest.GetExtents e ->
+          e.limit() <= FEW_CHUNKS && e.version() == ExtentCommand.LATEST;
+      case ExtentRequest.OpenExtents o ->
+          o.path().length() <= SHORT_PATH && o.limit() <= FEW_CHUNKS;
       case MasterRequest.Open o -> o.path().length() <= SHORT_PATH && o.count() <= FEW_CHUNKS;
       default -> false;
     };
@@ -162,6 +172,7 @@ final class Front implements RpcHandler {
       case MasterRequest.StatFs _ -> node.metadata().topology().space(leader.view());
       case MasterRequest.GetLayout l -> layout(l, node, leader);
       case MasterRequest.Open o -> open(o, node, leader);
+      case MasterRequest.Content c -> leader.content().answer(c, leader.view(), leader.tokens());
       default -> node.metadata().read(txn -> query(request, txn, leader.view(), leader.tokens()));
     };
   }
@@ -254,7 +265,13 @@ final class Front implements RpcHandler {
     }
     switch (s.command()) {
       case Command.CommitPack p when !p.next() -> propose(r, s, p, node, leader);
-      case Command.Stage _, Command.Allocate _, Command.CommitPack _ ->
+      case ExtentCommand.CommitExtents c when c.next().count() == 0 ->
+          propose(r, s, c, node, leader);
+      case Command.Stage _,
+          Command.Allocate _,
+          Command.CommitPack _,
+          ExtentCommand.AllocateChunks _,
+          ExtentCommand.CommitExtents _ ->
           run(
               r,
               () -> {

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import java.util.List;
@@ -36,6 +37,8 @@ record Pools(ExecutorService requests, ExecutorService scans, ExecutorService ad
       case MasterRequest.GetRisk _,
           MasterRequest.BlockDigests _,
           MasterRequest.BlockReport _,
+          ExtentRequest.ScanContent _,
+          ExtentRequest.ListChunkCandidates _,
           MasterRequest.ScanFiles _ ->
           scans;
       default -> requests;

@@ -17,7 +17,6 @@ import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;

@@ -9,6 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -57,6 +59,7 @@ final class Invariants {
     i.chunks();
     i.leases();
     i.packs();
+    ExtentInvariants.check(i.t);
   }
 
   private void names() {
@@ -126,9 +129,11 @@ final class Invariants {
       assertNotNull(group);
       Policy policy = Policy.parse(group.policy());
       if (file == null) {
-        assertNotNull(t.bytes(Table.ORPHANS.key(inode)), "chunk without inode");
+        assertTrue(
+            t.bytes(Table.ORPHANS.key(inode)) != null || t.fileMap(inode).deleted(),
+            "chunk without inode");
       } else {
-        assertEquals(file.attr().policy(), group.policy());
+        assertTrue(file.attr().policy().equals(group.policy()) || t.fileMap(inode) != null);
         assertTrue(
             Tables.index(f.key()) * policy.chunkBytes() + f.row().validLength()
                 <= file.attr().size(),
@@ -138,7 +143,9 @@ final class Invariants {
       Objects.requireNonNull(counts.get(group.id())).count(row, policy, 1);
       bytes += row.validLength();
       assertTrue(ids.add(row.chunk()), "chunk id used twice");
-      assertEquals(new ChunkOwner(inode, Tables.index(f.key())), t.owner(row.group(), row.chunk()));
+      assertEquals(
+          new ChunkOwner(inode, Tables.index(f.key())),
+          t.get(ChunkOwner.class, Table.CHUNK_INDEX.key(row.group(), row.chunk())));
       assertTrue(row.chunk() < cluster.nextChunk() && row.version() <= row.lastVersion());
       assertTrue(row.validLength() >= 1 && row.validLength() <= row.storedLength());
       assertEquals(0, row.missing() & ~Chunks.stored(row, policy));
@@ -152,6 +159,20 @@ final class Invariants {
           null,
           t.deletion(row.group(), row.chunk(), row.version()),
           "a live version is to be deleted");
+    }
+    for (Found<ChunkEntry> f : t.all(ChunkEntry.class, Table.CHUNK_INDEX.key())) {
+      ChunkRow row = f.row().row();
+      if (row != null) {
+        index++;
+        GroupRow group = t.groupOf(row);
+        counts.get(group.id()).count(Chunks.current(row, group), Policy.parse(group.policy()), 1);
+        assertTrue(ids.add(row.chunk()), "chunk id used twice");
+        assertNull(
+            t.deletion(row.group(), row.chunk(), row.version()), "a live version is to be deleted");
+      }
+    }
+    for (Found<FileMap> f : t.all(FileMap.class, Table.FILE_MAPS.key())) {
+      bytes += f.row().deleted() ? 0 : f.row().totals().bytes();
     }
     assertEquals(index, t.keys(Table.CHUNK_INDEX.key(), Integer.MAX_VALUE).size(), "index rows");
     assertEquals(index, cluster.chunks(), "count of chunks");

@@ -74,7 +74,7 @@ public final class Clusters {
     return count(r, files, directories, 0, 0, 0);
   }
 
-  static ClusterRow data(ClusterRow r, long bytes, int chunks) {
+  public static ClusterRow data(ClusterRow r, long bytes, int chunks) {
     return count(r, 0, 0, bytes, chunks, 0);
   }
 

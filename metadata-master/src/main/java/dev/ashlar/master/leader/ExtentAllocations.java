@@ -1,0 +1,59 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
+
+/** Fills in the placement groups of extent commands before they are proposed. */
+final class ExtentAllocations {
+  private ExtentAllocations() {}
+
+  /** Chooses one placement group per chunk; with {@code mayWait} it creates groups if needed. */
+  interface Chooser {
+    long[] groups(Policy policy, Allocation allocation, boolean mayWait) throws AshlarException;
+  }
+
+  static Command fill(ExtentCommand command, Metadata metadata, Chooser chooser)
+      throws AshlarException {
+    return switch (command) {
+      case AllocateChunks a ->
+          new AllocateChunks(
+              a.inode(), a.epoch(), placed(a.allocation(), chooser, true), a.discardSlots());
+      case CommitExtents c ->
+          c.withNext(
+              metadata.noSpace(c.next()).isEmpty()
+                  ? placedIfPossible(c.next(), chooser)
+                  : Allocation.NONE);
+      default -> command;
+    };
+  }
+
+  /** A commit must not fail or wait because the chunks after it have no place. */
+  private static Allocation placedIfPossible(Allocation a, Chooser chooser) {
+    try {
+      return placed(a, chooser, false);
+    } catch (AshlarException e) {
+      return Allocation.NONE;
+    }
+  }
+
+  /** An invalid allocation is left as it is, for the state machine to refuse. */
+  private static Allocation placed(Allocation a, Chooser chooser, boolean mayWait)
+      throws AshlarException {
+    if (a.count() < 1 || a.count() > Staging.MAX_CHUNKS) {
+      return a;
+    }
+    try {
+      return a.withGroups(chooser.groups(Inodes.policy(a.policy()), a, mayWait));
+    } catch (Refusal invalidPolicy) {
+      return a;
+    }
+  }
+}

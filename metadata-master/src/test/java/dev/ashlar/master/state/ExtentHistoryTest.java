@@ -1,0 +1,319 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.ExtentWorld.UNIT;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentCommand.Relocate;
+import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
+import dev.ashlar.protocol.message.ExtentReply.Cloned;
+import dev.ashlar.protocol.message.ExtentReply.Committed;
+import dev.ashlar.protocol.message.ExtentReply.Extent;
+import dev.ashlar.protocol.message.ExtentReply.Relocated;
+import dev.ashlar.protocol.message.ExtentRequest.Pin;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Random histories that start at level 1 and migrate, against an array per file version. */
+final class ExtentHistoryTest {
+  private static final int STEPS = 300;
+  private static final int UPGRADE_STEP = 50;
+
+  private final ExtentWorld x = new ExtentWorld(new MemoryStore());
+  private final World w = x.w;
+  private final List<File> files = new ArrayList<>();
+  private final List<Version> history = new ArrayList<>();
+  private final List<Version> pinned = new ArrayList<>();
+  private final Map<Pin, Boolean> seenAsSlice = new HashMap<>();
+  private final Deque<Runnable> delayed = new ArrayDeque<>();
+  private Random random;
+  private int names;
+
+  private record Version(Pin pin, long[] content) {}
+
+  private final class File {
+    final String name;
+    final MasterReply.Opened lease;
+    final long inode;
+    long[] content;
+
+    File(String name, MasterReply.Opened lease, long[] content) {
+      this.name = name;
+      this.lease = lease;
+      this.content = content;
+      inode = lease.attr().inode();
+    }
+
+    Version version() {
+      return new Version(new Pin(inode, w.query(q -> q.attr(inode)).version()), content.clone());
+    }
+
+    void put(int offset, long[] units) {
+      content = Arrays.copyOf(content, Math.max(content.length, offset + units.length));
+      System.arraycopy(units, 0, content, offset, units.length);
+    }
+  }
+
+  static LongStream seeds() {
+    return LongStream.range(0, Long.getLong("ashlar.seeds", 6));
+  }
+
+  @AfterEach
+  void close() {
+    x.close();
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void everyVersionReadsAsItWasWritten(long seed) {
+    random = new Random(seed);
+    for (int step = 0; step < STEPS; step++) {
+      if (step == UPGRADE_STEP) {
+        x.upgrade();
+      }
+      if (files.size() < 5) {
+        create();
+      }
+      File file = any(files);
+      act(file, random.nextInt(step < UPGRADE_STEP ? 5 : 20));
+      check();
+    }
+    List.copyOf(files).forEach(this::unlink);
+    World.done(w.ask(new Command.CloseSession()));
+    x.reclaim();
+    x.checkTables();
+    for (Table table :
+        List.of(
+            Table.CHUNK_INDEX,
+            Table.FILE_MAPS,
+            Table.DELETED_FILES,
+            Table.FILE_CANDIDATES,
+            Table.CHUNK_CANDIDATES,
+            Table.PACK_NUMBERS,
+            Table.WRITER_POLICIES)) {
+      assertEquals(0, w.rows(table.key()), table + " leaks rows");
+    }
+  }
+
+  private void act(File file, int action) {
+    switch (action) {
+      case 0, 1, 2 -> appendAsLevel1Client(file);
+      case 3 -> {
+        file.content = Arrays.copyOf(file.content, random.nextInt(60));
+        World.attr(
+            w.ask(
+                new Command.Truncate(
+                    file.inode, file.lease.epoch(), file.content.length * UNIT, 0)));
+      }
+      case 4 -> unlink(file);
+      case 5, 6, 7 -> overwrite(file);
+      case 8, 9 -> cloneInto(file);
+      case 10, 11 -> {
+        Relocate relocate = x.compact(file.inode, random.nextInt(3));
+        delayed.add(() -> x.ask(Relocated.class, relocate));
+      }
+      case 12 -> World.attr(w.ask(new SetFilePolicy(file.inode, anyPolicy())));
+      case 13, 14 -> {
+        pinned.add(file.version());
+        if (pinned.size() > 4) {
+          pinned.remove(random.nextInt(4));
+        }
+      }
+      case 15 -> World.done(w.apply(new ContentLogCommand.Migrate(1)));
+      case 16, 17 -> {
+        w.nowNs += ExtentWorld.TERM_NS;
+        pinned.forEach(v -> x.pins.pin(v.pin.inode(), v.pin.version()));
+        x.planReclaim().forEach(c -> delayed.add(() -> World.done(w.apply(c))));
+      }
+      default -> {
+        while (!delayed.isEmpty()) {
+          (random.nextBoolean() ? delayed.removeFirst() : delayed.removeLast()).run();
+        }
+      }
+    }
+  }
+
+  private void create() {
+    String plain = "f" + names++;
+    files.add(new File(plain, w.create(Attr.ROOT, plain), new long[0]));
+    MasterReply.Opened pack = x.stage(1);
+    long[] units = x.units(6);
+    List<Command.PackedFile> small =
+        LongStream.range(0, 2)
+            .mapToObj(i ->
+                new Command.PackedFile(
+                    new Command.Link(Attr.ROOT, "f" + names++, false),
+                    0,
+                    0,
+                    0,
+                    "",
+                    3 * i * UNIT,
+                    3 * UNIT,
+                    0))
+            .toList();
+    MasterReply.Packed packed =
+        x.ask(
+            MasterReply.Packed.class,
+            new Command.CommitPack(
+                pack.attr().inode(),
+                pack.epoch(),
+                List.of(x.seal(pack.chunks().getFirst(), units)),
+                small,
+                List.of(),
+                false,
+                new long[0]));
+    for (int i = 0; i < small.size(); i++) {
+      MasterReply.Opened lease =
+          World.opened(w.ask(new Command.AcquireLease(packed.outcomes().get(i).attr().inode())));
+      files.add(
+          new File(small.get(i).link().name(), lease, Arrays.copyOfRange(units, 3 * i, 3 * i + 3)));
+    }
+  }
+
+  private void unlink(File file) {
+    World.done(w.ask(new Command.Unlink(Attr.ROOT, file.name)));
+    files.remove(file);
+  }
+
+  private void appendAsLevel1Client(File file) {
+    int index = file.content.length / 16;
+    file.put(
+        file.content.length,
+        x.units(Math.min(1 + random.nextInt(12), 16 - file.content.length % 16)));
+    ChunkPlace place = w.allocate(file.lease, index, 1, false, 1).getFirst();
+    World.attr(
+        w.commit(
+            file.lease,
+            file.content.length * UNIT,
+            false,
+            x.seal(place, Arrays.copyOfRange(file.content, index * 16, file.content.length))));
+  }
+
+  private void overwrite(File file) {
+    long[] units = x.units(16);
+    List<Edit> edits = new ArrayList<>();
+    for (int at = 0; at < 12; ) {
+      int offset = random.nextInt(50);
+      int length = 1 + random.nextInt(4);
+      boolean hole = random.nextInt(4) == 0;
+      edits.add(new Edit(offset * UNIT, length * UNIT, hole ? Edit.HOLE : 7, at * UNIT));
+      file.put(offset, hole ? new long[length] : Arrays.copyOfRange(units, at, at + length));
+      at += length;
+    }
+    file.content = Arrays.copyOf(file.content, 30 + random.nextInt(30));
+    x.ask(
+        Committed.class,
+        ExtentWorld.commit(
+            file.lease,
+            file.content.length * UNIT,
+            List.of(x.write(file.lease, anyPolicy(), 7, units)),
+            edits));
+  }
+
+  private void cloneInto(File file) {
+    Version source = pinned.isEmpty() || random.nextBoolean() ? any(files).version() : any(pinned);
+    if (source.content.length > 0) {
+      int from = random.nextBoolean() ? 0 : random.nextInt(source.content.length);
+      int to = random.nextBoolean() ? from : random.nextInt(30);
+      int length = 1 + random.nextInt(30);
+      x.ask(
+          Cloned.class,
+          new CloneRange(
+              file.inode,
+              file.lease.epoch(),
+              to * UNIT,
+              source.pin.inode(),
+              source.pin.version(),
+              from * UNIT,
+              length * UNIT,
+              true));
+      file.put(to, Arrays.copyOfRange(source.content, from, from + length));
+    }
+  }
+
+  private void check() {
+    x.checkTables();
+    for (File file : files) {
+      Version version = file.version();
+      history.add(version);
+      checkRead(version);
+      checkLevel1Read(version);
+      assertEquals(
+          x.extents(file.inode).extents().stream().mapToLong(Extent::length).sum(),
+          x.query(q -> q.usage(file.inode)).usage().allocatedBytes());
+    }
+    pinned.stream().filter(v -> v.content.length > 0).forEach(this::checkRead);
+    try {
+      checkRead(any(history.subList(Math.max(0, history.size() - 200), history.size())));
+    } catch (Refusal unpinned) {
+      assertEquals(ErrorCode.VERSION_GONE, unpinned.reply().code());
+    }
+  }
+
+  private void checkRead(Version v) {
+    assertArrayEquals(
+        v.content,
+        x.read(v.pin.inode(), v.pin.version(), v.content.length, 1 + random.nextInt(8)),
+        v.pin::toString);
+  }
+
+  /** A level-1 client gets the right bytes or an error, and one shape per version. */
+  private void checkLevel1Read(Version v) {
+    try (ReadTxn txn = w.store.read()) {
+      MasterReply.Layout layout =
+          new Queries(txn).layout(v.pin.inode(), 0, 100, ExtentWorld.VIEW, World.TOKENS);
+      Policy policy = Policy.parse(layout.attr().policy());
+      long[] content = new long[v.content.length];
+      for (ChunkPlace chunk : layout.chunks()) {
+        assertEquals(policy.width(), chunk.blocks().size());
+        x.copy(chunk, 0, content, chunk.index() * policy.chunkBytes(), chunk.validLength());
+      }
+      MasterReply.Slice slice = layout.slice();
+      if (slice != null) {
+        ChunkPlace pack =
+            new Queries(txn)
+                .layout(slice.pack().inode(), 0, 1, ExtentWorld.VIEW, World.TOKENS)
+                .chunks()
+                .getFirst();
+        assertEquals(slice.chunk().chunk(), pack.chunk());
+        assertEquals(policy.width(), pack.blocks().size());
+        x.copy(pack, slice.offset(), content, 0, slice.length());
+      }
+      assertArrayEquals(v.content, content);
+      assertEquals(seenAsSlice.computeIfAbsent(v.pin, _ -> slice != null), slice != null);
+    } catch (AshlarException e) {
+      assertEquals(ErrorCode.UNSUPPORTED_VERSION, e.code());
+    }
+  }
+
+  private String anyPolicy() {
+    return random.nextBoolean() ? ExtentWorld.MIRROR : ExtentWorld.CODED;
+  }
+
+  private <T> T any(List<T> list) {
+    return list.get(random.nextInt(list.size()));
+  }
+}
