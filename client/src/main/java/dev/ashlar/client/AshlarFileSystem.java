@@ -2,8 +2,12 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.PiecePool;
+import dev.ashlar.client.internal.buffer.WriteBackMemory;
+import dev.ashlar.client.internal.compact.Reencoder;
+import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.Codes;
 import dev.ashlar.client.internal.session.Counters;
 import dev.ashlar.client.internal.session.HedgeBudget;
@@ -14,6 +18,7 @@ import dev.ashlar.client.internal.session.PagedIterator;
 import dev.ashlar.client.internal.session.RpcTransport;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.client.internal.write.FileCloner;
 import dev.ashlar.client.internal.write.Packer;
 import dev.ashlar.client.internal.write.SmallWriter;
 import dev.ashlar.client.internal.write.StagedWriter;
@@ -21,6 +26,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
@@ -109,7 +115,9 @@ public final class AshlarFileSystem implements AutoCloseable {
             world,
             masters,
             toServers,
+            new ClusterLevel(masters),
             new PiecePool(config.memoryBytes()),
+            new WriteBackMemory(config.memoryBytes()),
             new MemoryBudget(config.memoryBytes()),
             new Codes(),
             new ServerHealth(world::nanoTime),
@@ -295,8 +303,7 @@ public final class AshlarFileSystem implements AutoCloseable {
       throws AshlarException {
     Command.Create command =
         new Command.Create(parent, name, mode, config.uid(), config.gid(), exclusive, policy);
-    return FileHandle.writing(
-        services, OpenMode.WRITE, masters.submit(command, MasterReply.Opened.class));
+    return FileHandle.leased(services, OpenMode.WRITE, command);
   }
 
   /**
@@ -305,10 +312,9 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public FileHandle open(long inode, OpenMode mode) throws AshlarException {
     if (mode == OpenMode.READ) {
-      return FileHandle.reading(services, inode);
+      return new FileHandle(mode, CommittedFile.open(services, inode));
     }
-    return FileHandle.writing(
-        services, mode, masters.submit(new Command.AcquireLease(inode), MasterReply.Opened.class));
+    return FileHandle.leased(services, mode, new Command.AcquireLease(inode));
   }
 
   /**
@@ -318,7 +324,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    * @return bytes read, -1 at the end
    */
   public int read(FileHandle handle, long offset, ByteBuffer target) throws AshlarException {
-    return handle.read(offset, target);
+    return handle.file().read(offset, target);
   }
 
   /**
@@ -326,30 +332,34 @@ public final class AshlarFileSystem implements AutoCloseable {
    * #fsync} or {@link #release}. Returns the bytes taken.
    */
   public int append(FileHandle handle, ByteBuffer source) throws AshlarException {
-    return handle.append(source);
+    return handle.writable().append(source);
   }
 
   /**
-   * {@link #append}, if {@code offset} is the end of the file; this version writes nowhere else
-   * (INVALID).
+   * Buffers all remaining bytes for {@code offset}; writing past the end leaves a hole. Blocks
+   * while the buffer is full. After a failure the position of {@code source} shows how much was
+   * taken: nothing, for up to 4 MiB. Below feature level 2 only the end can be written (INVALID).
    */
   public int write(FileHandle handle, long offset, ByteBuffer source) throws AshlarException {
-    return handle.write(offset, source);
+    return handle.writable().write(offset, source);
   }
 
   /** Has what was written received by its servers; in this version the same as {@link #fsync}. */
   public void flush(FileHandle handle) throws AshlarException {
-    var _ = handle.fsync();
+    var _ = handle.file().fsync();
   }
 
-  /** Makes everything written so far durable and visible. */
+  /**
+   * Makes all changes so far durable and visible, atomically. From feature level 2 on, a failure
+   * keeps them buffered and the call can be repeated; LEASE_LOST is final.
+   */
   public Attr fsync(FileHandle handle) throws AshlarException {
-    return handle.fsync();
+    return handle.file().fsync();
   }
 
   /** {@link #fsync}, then gives the lease back. The handle is closed even if this fails. */
   public void release(FileHandle handle) throws AshlarException {
-    handle.release();
+    handle.file().release();
   }
 
   /** Cuts a file, or extends it with zeros. Nobody may have it open for writing. */
@@ -357,12 +367,106 @@ public final class AshlarFileSystem implements AutoCloseable {
     return change(new Command.Truncate(inode, 0, size, services.world().wallNs()));
   }
 
-  /**
-   * Cuts or extends the file that the handle has open for writing, after what was written before
-   * was published.
-   */
+  /** Cuts or extends the file, then does an {@link #fsync}. */
   public Attr truncate(FileHandle handle, long size) throws AshlarException {
-    return handle.truncate(size);
+    return handle.writable().truncate(size);
+  }
+
+  /** Makes a range read as zeros and frees its space. Buffered like a write; keeps the size. */
+  public void punchHole(FileHandle handle, long offset, long length) throws AshlarException {
+    handle.mutable("Punching a hole").punchHole(offset, length);
+  }
+
+  /** Punches a hole and publishes only that, which works when a full cluster fails every fsync. */
+  public void punchHoleNow(FileHandle handle, long offset, long length) throws AshlarException {
+    handle.mutable("Punching a hole").punchHoleNow(offset, length);
+  }
+
+  /** Lets the handle use the capacity reserved for compaction: only for writes that free space. */
+  public void useReserve(FileHandle handle, boolean allowed) throws AshlarException {
+    handle.mutable("Using reserved space").useReserve(allowed);
+  }
+
+  /**
+   * Fails with LEASE_LOST if the handle is fenced. Sends nothing while renewals are on schedule.
+   */
+  public void checkLease(FileHandle handle) throws AshlarException {
+    handle.writable().checkLease();
+  }
+
+  /** Closes the handle and drops its unpublished changes. Does not fail. */
+  public void abort(FileHandle handle) {
+    handle.file().close();
+  }
+
+  /** Like {@link FileReader#dataRanges}, including the handle's unpublished changes. */
+  public List<DataRange> dataRanges(FileHandle handle, long offset, long length, int limit)
+      throws AshlarException {
+    return handle.file().dataRanges(offset, length, limit);
+  }
+
+  /**
+   * Syncs the target, then atomically makes a range of it share the committed data and holes of the
+   * source, which may be the same file. After TIMEOUT the target must be opened again.
+   */
+  public Attr cloneRange(
+      long sourceInode, long sourceOffset, FileHandle target, long targetOffset, long length)
+      throws AshlarException {
+    return target
+        .mutable("Cloning a range")
+        .cloneRange(sourceInode, sourceOffset, targetOffset, length);
+  }
+
+  /**
+   * Atomically creates a file that shares all data with the current version of another, which may
+   * be open for writing. An empty policy in the options means the source's.
+   */
+  public Attr cloneFile(long sourceInode, long parent, String name, StageOptions options)
+      throws AshlarException {
+    return FileCloner.cloneFile(services, sourceInode, parent, name, options);
+  }
+
+  /** Sets a file's policy. Its data follows in the background, or with {@link #reencode}. */
+  public Attr setPolicy(long inode, String policy) throws AshlarException {
+    return Reencoder.setPolicy(services, inode, policy);
+  }
+
+  /** Sets a file's policy and moves its data to it, while it is in use. Call it again to resume. */
+  public Attr reencode(long inode, String policy, ProgressListener progress)
+      throws AshlarException {
+    reencode(List.of(inode), policy, progress);
+    return getattr(inode);
+  }
+
+  /** Re-encodes files together, so that small ones share chunks. Skips deleted files. */
+  public void reencode(List<Long> inodes, String policy, ProgressListener progress)
+      throws AshlarException {
+    Reencoder.run(services, inodes, policy, progress);
+  }
+
+  /** The committed bytes of a file that are not holes, without parity. */
+  public long allocatedBytes(long inode) throws AshlarException {
+    return usage(inode).usage().allocatedBytes();
+  }
+
+  /** The totals of a file's extent map, and the host that is writing it. */
+  public ExtentReply.FileUsage usage(long inode) throws AshlarException {
+    return masters.query(new ExtentRequest.GetUsage(inode), ExtentReply.FileUsage.class);
+  }
+
+  /** The host of the client that has a file open for writing, if any. */
+  public Optional<String> leaseHolder(long inode) throws AshlarException {
+    return Optional.ofNullable(usage(inode).writer());
+  }
+
+  /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
+  public int featureLevel() throws AshlarException {
+    return services.level().hasExtents() ? FeatureLevel.EXTENTS : FeatureLevel.INITIAL;
+  }
+
+  /** One page of a file's extent map, for diagnostics. */
+  public ExtentReply.Extents extents(ExtentRequest.GetExtents request) throws AshlarException {
+    return masters.query(request, ExtentReply.Extents.class);
   }
 
   // Attributes.
@@ -523,7 +627,9 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Bytes of memory that transfers hold at present: for tests and gauges. */
   long heldBytes() {
-    return services.pool().held() + services.readAhead().used();
+    return services.pool().held()
+        + services.writeBack().pool().held()
+        + services.readAhead().used();
   }
 
   /** Closes the session: leases are given back, what was not committed is dropped. */

@@ -20,7 +20,8 @@ import java.util.List;
  *     administration
  * @param blockTimeout after this long without an answer a chunk server has failed a request,
  *     however slow its sisters are
- * @param memoryBytes bound on the off-heap memory of all writers together, and again of all readers
+ * @param memoryBytes bound on the off-heap memory for encoding, again for write-back buffers, and
+ *     again for reading
  * @param readAheadBytes of a file that a streaming reader asks for ahead of what it delivered
  * @param hedgeShare extra requests to servers that are not late, as a share of all read requests
  * @param uid owner of what is made through this client

@@ -1,20 +1,23 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
+import java.util.List;
 
 /**
  * One committed version of a file's content, the one that was current when it was opened.
  * Thread-safe.
  *
- * <p>If the file changes and the old version is gone before it was read, reading fails with {@link
- * dev.ashlar.protocol.ErrorCode#CONFLICT}: open it again and start over. Lost, slow or corrupt
- * blocks within the tolerance of the policy are made good and not noticed; beyond it reading fails
- * with DATA_LOST, or with DATA_AWAY as long as enough blocks are on servers that merely do not
- * answer.
+ * <p>The version stays readable when the file is changed, replaced or deleted. If it is gone
+ * nevertheless (below feature level 2, or after this client was cut off for longer than a lease),
+ * reading fails with {@link dev.ashlar.protocol.ErrorCode#CONFLICT}: open it again and start over.
+ * Lost, slow or corrupt blocks within the tolerance of the policy are made good and not noticed;
+ * beyond it reading fails with DATA_LOST, or with DATA_AWAY as long as enough blocks are on servers
+ * that merely do not answer.
  */
 public interface FileReader extends AutoCloseable {
   /** Attributes of the version that is read. */
@@ -47,7 +50,16 @@ public interface FileReader extends AutoCloseable {
     return transferTo(0, size(), target);
   }
 
-  /** Gives the version free. Does not fail. */
+  /**
+   * The parts of a range that are not holes, in order and with adjacent ones merged. If there are
+   * {@code limit} of them, more may follow the last.
+   */
+  default List<DataRange> dataRanges(long offset, long length, int limit) throws AshlarException {
+    return Ranges.data(
+        _ -> new Ranges.Stretch(size(), true), offset, Ranges.end(offset, length, size()), limit);
+  }
+
+  /** Releases the pin on this version. Does not fail. */
   @Override
   void close();
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
@@ -29,7 +30,19 @@ public interface FileWriter extends WritableByteChannel {
     return transferFrom(source, Long.MAX_VALUE);
   }
 
-  /** Bytes taken so far. */
+  /**
+   * Leaves a hole: {@code bytes} that read as zeros and take no space. A cluster below feature
+   * level 2 stores the zeros.
+   */
+  default void skip(long bytes) throws AshlarException {
+    long end = Ranges.end(size(), bytes, Long.MAX_VALUE);
+    ByteBuffer zeros = ByteBuffer.allocate((int) Math.min(bytes, 256 << 10));
+    while (size() < end) {
+      var _ = write(zeros.slice(0, (int) Math.min(zeros.capacity(), end - size())));
+    }
+  }
+
+  /** Bytes taken or skipped so far. */
   long size();
 
   /**

@@ -105,7 +105,9 @@ final class FakeMasterState {
         reports.add(r);
         yield new MasterReply.Done();
       }
-      default -> throw new AshlarException(ErrorCode.INVALID, "not in this test: " + request);
+      default ->
+          throw new AshlarException(
+              ErrorCode.UNSUPPORTED_VERSION, "unknown before feature levels: " + request);
     };
   }
 

@@ -192,7 +192,7 @@ class PackTest {
       long after = putSparse(fs, "after", "rs-3-2-16k");
       int before = cluster.state.count("CommitPack");
 
-      Repacker repacker = new Repacker(fs, Duration.ZERO);
+      Compactor repacker = new Compactor(fs, Duration.ZERO);
       AshlarException e = assertThrows(AshlarException.class, () -> repacker.round(() -> true));
       assertEquals(ErrorCode.DATA_LOST, e.code());
       assertEquals(2, cluster.state.count("CommitPack") - before);
@@ -221,7 +221,7 @@ class PackTest {
             }
             return null;
           };
-      assertEquals(100, new Repacker(fs, Duration.ZERO).round(() -> true));
+      assertEquals(100, new Compactor(fs, Duration.ZERO).round(() -> true));
       assertTrue(copied.get() > 0, "before the last page was asked for");
     }
   }
@@ -232,9 +232,9 @@ class PackTest {
     try (FakeCluster cluster = new FakeCluster(9, POLICY);
         AshlarFileSystem fs = connect(cluster, 1);
         AshlarFileSystem repacking =
-            AshlarFileSystem.connect(cluster.config().withMemoryBytes(Repacker.MEMORY_BYTES))) {
+            AshlarFileSystem.connect(cluster.config().withMemoryBytes(Compactor.MEMORY_BYTES))) {
       long inode = putSparse(fs, "f", "rs-6-3-1024k");
-      assertEquals(1, new Repacker(repacking, Duration.ZERO).round(() -> true));
+      assertEquals(1, new Compactor(repacking, Duration.ZERO).round(() -> true));
       assertArrayEquals(
           Arrays.copyOf(FakeCluster.bytes(1, 10_000), 1000), FakeCluster.get(fs, inode));
     }

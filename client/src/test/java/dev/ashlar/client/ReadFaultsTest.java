@@ -2,12 +2,9 @@ package dev.ashlar.client;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNotNull;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.internal.read.Layout;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
@@ -303,18 +300,6 @@ class ReadFaultsTest {
         }
       }
       assertEquals(0, fs.heldBytes());
-    }
-  }
-
-  /** Other readers of a large file may push a page out the moment it has come. */
-  @Test
-  void aPageOfTheLayoutThatIsNotKeptIsNoHole() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
-        AshlarFileSystem fs = cluster.connect()) {
-      Attr attr = FakeCluster.put(fs, "f", FakeCluster.bytes(1, 1000));
-      Layout forgetful = new Layout(fs.services().masters(), "f", attr, List.of(), 0);
-      assertNotNull(forgetful.chunk(0));
-      assertNull(forgetful.chunk(1));
     }
   }
 }

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.Repacker;
+import dev.ashlar.client.Compactor;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,8 +46,8 @@ class SmallFilesTest {
         }
       }
       long before = files.status().dataBytes();
-      assertTrue(new Repacker(files, Duration.ZERO).round(() -> true) > 0);
-      assertEquals(0, new Repacker(files, Duration.ZERO).round(() -> true), "once is enough");
+      assertTrue(new Compactor(files, Duration.ZERO).round(() -> true) > 0);
+      assertEquals(0, new Compactor(files, Duration.ZERO).round(() -> true), "once is enough");
       assertTrue(files.status().dataBytes() < before / 2);
       Await.until(
           "what was copied elsewhere is deleted",

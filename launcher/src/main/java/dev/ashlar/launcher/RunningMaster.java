@@ -6,17 +6,19 @@ import java.io.IOException;
 import java.time.Duration;
 
 /** A master with what belongs to it in its process. */
-record RunningMaster(MasterServer server, Repacking repacking) implements AutoCloseable {
+record RunningMaster(MasterServer server, BackgroundCompaction compaction)
+    implements AutoCloseable {
   /**
    * Starts a master.
    *
-   * @param repackEvery between looks at the packs of small files
+   * @param repackEvery the pause between compaction rounds
    */
   static RunningMaster start(MasterConfig config, Duration repackEvery) throws IOException {
     try {
       MasterServer server = MasterServer.start(config);
       return new RunningMaster(
-          server, Repacking.start(server, config.name(), config.clientAddress(), repackEvery));
+          server,
+          BackgroundCompaction.start(server, config.name(), config.clientAddress(), repackEvery));
     } catch (IOException e) {
       throw Serving.explained(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
@@ -25,7 +27,7 @@ record RunningMaster(MasterServer server, Repacking repacking) implements AutoCl
 
   @Override
   public void close() {
-    repacking.close();
+    compaction.close();
     server.close();
   }
 }

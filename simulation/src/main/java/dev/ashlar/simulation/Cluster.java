@@ -5,7 +5,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.Repacker;
+import dev.ashlar.client.Compactor;
 import dev.ashlar.master.leader.Timing;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
@@ -127,7 +127,7 @@ final class Cluster {
 
   /** What the leading master does beside, with packs of any age. */
   private static void repack(AshlarFileSystem files, SimWorld world) {
-    Repacker repacker = new Repacker(files, Duration.ofSeconds(5));
+    Compactor repacker = new Compactor(files, Duration.ofSeconds(5));
     while (true) {
       try {
         world.sleep(10_000_000_000L);

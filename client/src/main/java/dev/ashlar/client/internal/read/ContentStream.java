@@ -2,293 +2,236 @@ package dev.ashlar.client.internal.read;
 
 import dev.ashlar.client.internal.session.Backoff;
 import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.erasure.ErasureCode;
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of a range of a file in order, fetched ahead. Hands out the memory in which they
- * arrived, so nothing is copied here. For one thread.
+ * The bytes of a file range in order, fetched ahead and in parallel across extents of any policy.
+ * Hands out the memory in which they arrived, without copying. For one thread.
  */
-final class ContentStream implements AutoCloseable {
+public final class ContentStream implements AutoCloseable {
   /** Bytes of one block asked for in one request. */
   private static final int PIECE_BYTES = PayloadPool.SLOT_BYTES;
 
-  /**
-   * For how long a range that cannot be decoded is tried again: servers may be restarting, blocks
-   * may have moved.
-   */
-  private static final Duration PERSISTENCE = Duration.ofSeconds(5);
+  /** Bounds the requests in flight when extents are tiny. */
+  private static final int MAX_SEGMENTS = 48;
 
-  private static final long REFRESH_INTERVAL_NS = 1_000_000_000L;
+  /** The smallest read-ahead; it doubles with each read. */
+  private static final long MIN_AHEAD = 256 << 10;
+
+  /** How long an undecodable range is retried: servers may be restarting. */
+  private static final Duration RETRY_PERIOD = Duration.ofSeconds(5);
+
   private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(256 << 10).asReadOnlyBuffer();
 
+  /** Part of one extent and the read that fetches it; a hole has none. */
+  private record Segment(Extent extent, @Nullable RangeRead range) {}
+
   private final ClientServices services;
-  private final Layout layout;
+  private final ExtentSource source;
   private final String name;
-  private final Policy policy;
-  private final ErasureCode code;
   private final ReadDriver driver;
   private final long end;
-  private final long unitBytes;
+  private final long maxAhead;
   private final ArrayDeque<Segment> window = new ArrayDeque<>();
   private long ahead;
-  private final long mostAhead;
   private long position;
   private long nextStart;
-  private long refreshedNs;
-
-  /** Consecutive bytes of the file: of one chunk, or zeros if there is no range. */
-  private static final class Segment {
-    private final long from;
-    private long to;
-    private final int chunk;
-    private @Nullable RangeRead range;
-    private long memory;
-
-    Segment(long from, long to, int chunk) {
-      this.from = from;
-      this.to = to;
-      this.chunk = chunk;
-    }
-  }
 
   /**
    * The bytes from {@code from} to {@code end}.
    *
-   * @param ahead bytes to fetch ahead at first
-   * @param mostAhead bound on what {@code ahead} grows to
+   * @param needed how many of them the caller is sure to read
    */
-  ContentStream(
-      ClientServices services,
-      Layout layout,
-      String name,
-      Policy policy,
-      long from,
-      long end,
-      long ahead,
-      long mostAhead) {
+  public ContentStream(
+      ClientServices services, ExtentSource source, String name, long from, long end, long needed) {
     this.services = services;
-    this.refreshedNs = services.world().nanoTime() - REFRESH_INTERVAL_NS;
-    this.layout = layout;
+    this.source = source;
     this.name = name;
-    this.policy = policy;
-    this.code = services.codes().of(policy);
     this.driver = new ReadDriver(services);
     this.position = from;
     this.nextStart = from;
     this.end = end;
-    this.ahead = ahead;
-    this.mostAhead = mostAhead;
-    this.unitBytes = (long) Math.max(1, PIECE_BYTES / policy.cellBytes()) * policy.stripeBytes();
+    this.maxAhead = Math.max(1, services.config().readAheadBytes());
+    // A segment is half the read-ahead, so a large read takes few requests from the start.
+    this.ahead = Math.min(maxAhead, Math.max(MIN_AHEAD, 2 * Math.min(needed, maxAhead)));
   }
 
-  /** Offset in the file of what {@link #next} hands out next. */
-  long position() {
+  /** The offset of the next byte. */
+  public long position() {
     return position;
   }
 
   /**
-   * The next bytes in order, at least one and at most {@code limit}; none at the end. The buffers
-   * can be read until the next call, and their content counts as read.
+   * The next bytes, at least one and at most {@code limit}; none at the end. The buffers are valid
+   * until the next call.
    */
-  List<ByteBuffer> next(long limit) throws AshlarException {
-    dropRead();
+  public List<ByteBuffer> next(long limit) throws AshlarException {
+    if (!window.isEmpty() && window.getFirst().extent().end() <= position) {
+      release(window.remove());
+    }
     if (position >= end) {
       return List.of();
     }
     fill(limit);
-    Segment head = window.getFirst();
-    if (head.range != null) {
-      arrive(head);
-    }
-    ahead = Math.min(mostAhead, ahead * 2);
-    long count = Math.min(limit, head.to - position);
+    Segment head = awaitHead();
+    ahead = Math.min(maxAhead, ahead * 2);
+    long count = Math.min(limit, head.extent().end() - position);
+    RangeRead range = head.range();
     List<ByteBuffer> views =
-        head.range == null
+        range == null
             ? zeros(count)
-            : views(head.range, position - head.chunk * policy.chunkBytes(), count);
-    position += views.stream().mapToLong(ByteBuffer::remaining).sum();
+            : views(range, head.extent().slice(position, position + count));
+    for (ByteBuffer view : views) {
+      position += view.remaining();
+    }
     return views;
   }
 
-  private void dropRead() {
-    Segment head = window.peek();
-    if (head != null && head.to <= position) {
-      window.remove();
-      release(head);
+  /** Copies the next {@code count} bytes, which must lie before the end. */
+  public void copyTo(ByteBuffer target, int count) throws AshlarException {
+    long until = position + count;
+    while (position < until) {
+      next(until - position).forEach(target::put);
     }
   }
 
-  private void release(Segment segment) {
-    if (segment.range != null) {
-      driver.end(segment.range);
+  /** Discards the bytes before {@code offset}. */
+  public void skipTo(long offset) throws AshlarException {
+    while (position < offset) {
+      var _ = next(offset - position);
     }
-    services.readAhead().giveBack(segment.memory);
-    segment.memory = 0;
   }
 
-  /**
-   * Starts what is to be under way: the segment at the position in any case, further ones as far as
-   * window and memory allow.
-   */
+  /** Starts the segment at the position, and further ones as read-ahead and memory allow. */
   private void fill(long limit) throws AshlarException {
-    long until = Math.min(end, position + Math.max(ahead, Math.min(limit, mostAhead)));
-    while (nextStart < until) {
-      Segment segment = plan(nextStart);
-      ChunkPlace place = layout.chunk(segment.chunk);
-      if (place != null && segment.from < validEnd(segment.chunk, place)) {
-        RangeRead range = range(segment, place);
-        if (window.isEmpty()) {
-          services.readAhead().take(range.memory());
-        } else if (!services.readAhead().tryTake(range.memory())) {
-          return;
-        }
-        segment.memory = range.memory();
-        segment.range = range;
-        driver.start(range);
-      }
-      window.add(segment);
-      nextStart = segment.to;
-    }
-  }
-
-  /**
-   * The segment that starts at {@code from}: whole stripes, unless it starts, or the range ends,
-   * within one.
-   */
-  private Segment plan(long from) throws AshlarException {
-    int index = Math.toIntExact(from / policy.chunkBytes());
-    long start = index * policy.chunkBytes();
-    ChunkPlace place = layout.chunk(index);
-    long validEnd = place == null ? start : validEnd(index, place);
-    long to;
-    if (from < validEnd) {
-      long stripe = policy.stripeBytes();
-      long unit = Math.clamp(ahead / 2 / stripe * stripe, stripe, unitBytes);
-      to = Math.min(start + ((from - start) / stripe * stripe) + unit, validEnd);
-    } else {
-      to = start + policy.chunkBytes();
-    }
-    return new Segment(from, Math.min(to, end), index);
-  }
-
-  private long validEnd(int index, ChunkPlace place) {
-    return index * policy.chunkBytes() + Math.min(place.validLength(), place.storedLength());
-  }
-
-  private RangeRead range(Segment segment, ChunkPlace place) {
-    long start = segment.chunk * policy.chunkBytes();
-    return new RangeRead(policy, code, place, segment.from - start, segment.to - start);
-  }
-
-  /** Waits until the segment's bytes are here. */
-  private void arrive(Segment segment) throws AshlarException {
-    long deadline =
-        services.world().nanoTime()
-            + Math.min(PERSISTENCE.toNanos(), services.config().blockTimeout().toNanos());
-    Backoff backoff = new Backoff(services.world().random());
-    boolean refreshed = false; // else blocks that merely moved would be called lost
-    while (true) {
-      RangeRead range = segment.range;
-      if (range == null) {
+    long until = position + Math.min(end - position, Math.max(ahead, Math.min(limit, maxAhead)));
+    while (nextStart < until && window.size() < MAX_SEGMENTS) {
+      if (!tryStart(firstStripes(source.at(nextStart).clip(nextStart, end)))) {
         return;
+      }
+    }
+  }
+
+  /** The leading part of an extent that one request per block fetches. */
+  private Extent firstStripes(Extent extent) {
+    if (extent.isHole()) {
+      return extent;
+    }
+    Policy policy = extent.chunk().policy();
+    long stripe = policy.stripeBytes();
+    long stripes = Math.clamp(ahead / 2 / stripe, 1, Math.max(1, PIECE_BYTES / policy.cellBytes()));
+    long length = Math.min(extent.length(), stripes * stripe - extent.chunkOffset() % stripe);
+    return extent.slice(extent.offset(), extent.offset() + length);
+  }
+
+  /** Returns false if memory is short. The first segment always starts. */
+  private boolean tryStart(Extent extent) {
+    if (extent.isHole()) {
+      window.add(new Segment(extent, null));
+    } else {
+      Policy policy = extent.chunk().policy();
+      RangeRead range =
+          new RangeRead(
+              policy,
+              services.codes().of(policy),
+              extent.chunk().place(),
+              extent.chunkOffset(),
+              extent.chunkOffset() + extent.length());
+      if (window.isEmpty()) {
+        services.readAhead().take(range.memory());
+      } else if (!services.readAhead().tryTake(range.memory())) {
+        return false;
+      }
+      window.add(new Segment(extent, range));
+      driver.start(range);
+    }
+    nextStart = extent.end();
+    return true;
+  }
+
+  /** Waits for the first segment, following its bytes if they have moved. */
+  private Segment awaitHead() throws AshlarException {
+    World world = services.world();
+    long deadline =
+        world.nanoTime()
+            + Math.min(RETRY_PERIOD.toNanos(), services.config().blockTimeout().toNanos());
+    Backoff backoff = new Backoff(world.random());
+    boolean confirmed = false; // the source named the same chunk again after a failure
+    while (true) {
+      Segment head = window.getFirst();
+      RangeRead range = head.range();
+      if (range == null) {
+        return head;
       }
       driver.await(range);
       if (range.done()) {
-        refreshIfMoved(segment.chunk);
-        return;
+        if (driver.takePlacesMoved() || mayHaveHealed(range)) {
+          source.refreshSoon(position);
+        }
+        return head;
       }
-      if (refreshed && segment.to > sliceEnd(segment)) {
-        cut(segment);
-      } else if (refreshed && services.world().nanoTime() - deadline > 0) {
-        throw lost(segment, range);
+      Extent failed = head.extent();
+      long limit = failed.end();
+      if (confirmed) {
+        long sliceEnd =
+            position + BlockLayout.SLICE_BYTES - failed.chunkOffset() % BlockLayout.SLICE_BYTES;
+        if (limit > sliceEnd) {
+          // Blocks that are damaged in different places can still be decoded slice by slice.
+          limit = sliceEnd;
+          ahead = 1;
+        } else if (world.nanoTime() - deadline > 0) {
+          throw unreadable(failed, range);
+        }
+        Waits.sleep(world, backoff.nextMs());
       }
-      pause(backoff.nextMs());
-      driver.end(range);
-      ChunkPlace place = layout.refresh(segment.chunk);
-      refreshed = true;
-      if (place == null) {
-        throw new AshlarException(
-            ErrorCode.INTERNAL, "The master forgot chunk " + segment.chunk + " of " + name);
-      }
-      RangeRead again = range(segment, place);
-      segment.range = again;
-      driver.start(again);
+      releaseAll();
+      Extent fresh = source.refresh(position).clip(position, limit);
+      confirmed = !fresh.isHole() && fresh.chunk().id() == failed.chunk().id();
+      var _ = tryStart(firstStripes(fresh));
     }
   }
 
-  /** Where the slice of a block ends that the segment begins in. */
-  private long sliceEnd(Segment segment) {
-    long inStripe = (segment.from - segment.chunk * policy.chunkBytes()) % policy.stripeBytes();
-    long inCell = inStripe % policy.cellBytes();
-    return segment.from + BlockLayout.SLICE_BYTES - inCell % BlockLayout.SLICE_BYTES;
+  /** Whether decoding stood in for a block that had no server when its location was fetched. */
+  private static boolean mayHaveHealed(RangeRead range) {
+    return range.decodedBlocks() > 0
+        && !range.place().blocks().stream().allMatch(BlockPlace::reachable);
   }
 
-  /**
-   * Leaves only the first slice of the head segment. Damage seldom takes more than one: where too
-   * few blocks are good as a whole, they may be so slice by slice.
-   */
-  private void cut(Segment head) {
-    while (window.size() > 1) {
-      release(window.removeLast());
-    }
-    head.to = sliceEnd(head);
-    nextStart = head.to;
-    ahead = 1;
-  }
-
-  private void refreshIfMoved(int chunk) {
-    long now = services.world().nanoTime();
-    if (now - refreshedNs > REFRESH_INTERVAL_NS && driver.takePlacesMoved()) {
-      refreshedNs = now;
-      layout.refreshSoon(chunk);
-    }
-  }
-
-  private AshlarException lost(Segment segment, RangeRead range) {
+  private AshlarException unreadable(Extent extent, RangeRead range) {
     boolean away = range.mayReturn();
+    Policy policy = extent.chunk().policy();
     return new AshlarException(
         away ? ErrorCode.DATA_AWAY : ErrorCode.DATA_LOST,
-        "Bytes "
-            + segment.from
-            + " to "
-            + segment.to
-            + " of "
-            + name
-            + " cannot be read: fewer than "
-            + policy.k()
-            + " of the "
-            + policy.width()
-            + " blocks of chunk "
-            + segment.chunk
-            + " are readable ("
-            + range.troubles()
-            + (away
-                ? "). They are not lost: bring back the servers that do not answer ('ashlar status'), then read it again"
-                : "). Bring back the disks that held them if you can; 'ashlar fsck' lists what is affected"));
+        String.format(
+            Locale.ROOT,
+            "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %d are readable (%s). %s",
+            extent.offset(),
+            extent.end(),
+            name,
+            policy.k(),
+            policy.width(),
+            extent.chunk().id(),
+            range.troubles(),
+            away
+                ? "They are not lost: bring back the servers that do not answer ('ashlar status'), then read it again"
+                : "Bring back the disks that held them if you can; 'ashlar fsck' lists the affected files"));
   }
 
-  private void pause(long ms) throws AshlarException {
-    try {
-      services.world().sleep(TimeUnit.MILLISECONDS.toNanos(ms));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.TIMEOUT, "Interrupted while reading", e);
-    }
-  }
-
+  /** Read-only zeros: at most {@code count} bytes, and at most a few MiB. */
   private static List<ByteBuffer> zeros(long count) {
     List<ByteBuffer> views = new ArrayList<>();
     for (long left = count; left > 0 && views.size() < 16; left -= ZEROS.capacity()) {
@@ -297,12 +240,13 @@ final class ContentStream implements AutoCloseable {
     return views;
   }
 
-  /** The bytes of a range in the order of the file: cell by cell. */
-  private List<ByteBuffer> views(RangeRead range, long from, long count) {
+  /** The fetched bytes of an extent, cell by cell. */
+  private static List<ByteBuffer> views(RangeRead range, Extent extent) {
+    Policy policy = extent.chunk().policy();
     List<ByteBuffer> views = new ArrayList<>();
     int cell = policy.cellBytes();
-    long to = from + count;
-    for (long at = from; at < to; ) {
+    long to = extent.chunkOffset() + extent.length();
+    for (long at = extent.chunkOffset(); at < to; ) {
       long stripe = at / policy.stripeBytes();
       int inStripe = (int) (at % policy.stripeBytes());
       int inCell = inStripe % cell;
@@ -314,10 +258,22 @@ final class ContentStream implements AutoCloseable {
     return views;
   }
 
-  @Override
-  public void close() {
+  private void release(Segment segment) {
+    RangeRead range = segment.range();
+    if (range != null) {
+      driver.end(range);
+      services.readAhead().giveBack(range.memory());
+    }
+  }
+
+  private void releaseAll() {
     window.forEach(this::release);
     window.clear();
+  }
+
+  @Override
+  public void close() {
+    releaseAll();
     driver.close();
   }
 }

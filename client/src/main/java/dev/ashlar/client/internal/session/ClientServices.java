@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.PiecePool;
+import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.protocol.World;
 
 /**
@@ -20,7 +21,9 @@ public record ClientServices(
     World world,
     MasterClient masters,
     Transport blocks,
+    ClusterLevel level,
     PiecePool pool,
+    WriteBackMemory writeBack,
     MemoryBudget readAhead,
     Codes codes,
     ServerHealth readHealth,

@@ -1,6 +1,8 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.erasure.ErasureCode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,5 +22,17 @@ public final class Codes {
       case XOR -> ErasureCode.xor(policy.k());
       case MIRROR -> ErasureCode.mirror(policy.width());
     };
+  }
+
+  /** Parses a policy that a master sent. */
+  public static Policy policy(String text) throws AshlarException {
+    try {
+      return Policy.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw new AshlarException(
+          ErrorCode.INTERNAL,
+          "The master named a policy that this client does not support: " + e.getMessage(),
+          e);
+    }
   }
 }

@@ -1,113 +1,92 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the masters every few seconds which leases and pins this client still holds. Thread-safe;
- * has one thread while it holds any.
+ * Renews this client's leases and pins every few seconds. Thread-safe; runs one thread while it
+ * holds any.
  */
 public final class KeepAlive implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(KeepAlive.class);
 
+  /** One reader's hold on a version of a file, requested at {@code sinceNs}. */
+  public record Pin(long inode, long version, long sinceNs) {}
+
   private final World world;
   private final MasterClient masters;
   private final Duration interval;
-  private final ReentrantLock lock = new ReentrantLock();
-  private final World.Signal changed;
+  private final World.Signal closing;
   private final Set<Long> leases = new HashSet<>();
   private final Set<Long> lost = new HashSet<>();
 
-  /** By inode: when its readers were opened. */
-  private final Map<Long, List<Long>> pins = new HashMap<>();
+  /** By epoch: when the last successful renewal was sent. */
+  private final Map<Long, Long> renewedNs = new HashMap<>();
+
+  /** The number of readers with each pin. */
+  private final Map<Pin, Integer> pins = new LinkedHashMap<>();
 
   private World.@Nullable Running thread;
   private boolean closed;
 
   public KeepAlive(World world, MasterClient masters, Duration interval) {
     this.world = world;
-    this.changed = world.signal();
+    this.closing = world.signal();
     this.masters = masters;
     this.interval = interval;
   }
 
-  public void holdLease(long epoch) {
-    lock.lock();
-    try {
-      start(); // first: there may be no memory for a thread, and then nobody would drop the lease
-      leases.add(epoch);
-    } finally {
-      lock.unlock();
-    }
+  synchronized void holdLease(long epoch) {
+    start(); // first: if no thread can be started, the caller will never drop the lease
+    leases.add(epoch);
   }
 
-  public void dropLease(long epoch) {
-    lock.lock();
-    try {
-      leases.remove(epoch);
-      lost.remove(epoch);
-    } finally {
-      lock.unlock();
-    }
+  synchronized void dropLease(long epoch) {
+    leases.remove(epoch);
+    lost.remove(epoch);
+    renewedNs.remove(epoch);
   }
 
-  /** Whether the masters said that the lease is closed. */
-  public boolean isLost(long epoch) {
-    lock.lock();
-    try {
-      return lost.contains(epoch);
-    } finally {
-      lock.unlock();
-    }
+  /** Whether the masters reported the lease as closed. */
+  synchronized boolean isLost(long epoch) {
+    return lost.contains(epoch);
   }
 
-  /** A reader of a file is opened. Answers what {@link #unpin} wants to know, its moment. */
-  public long pin(long inode) {
-    return pin(inode, world.nanoTime());
+  /** Whether the lease was renewed on schedule. */
+  synchronized boolean isFresh(long epoch) {
+    Long renewed = renewedNs.get(epoch);
+    return renewed != null && world.nanoTime() - renewed < interval.toNanos() * 4 / 3;
   }
 
-  /** The same for what was asked for at this moment, when the inode was not known yet. */
-  public long pin(long inode, long moment) {
-    lock.lock();
-    try {
-      start();
-      List<Long> moments = new ArrayList<>(pins.getOrDefault(inode, List.of()));
-      moments.add(moment); // before it is known: memory may run out in the middle
-      pins.put(inode, moments);
-      return moment;
-    } finally {
-      lock.unlock();
-    }
+  void renewLease(long epoch) throws AshlarException {
+    renew(new long[] {epoch}, List.of());
   }
 
-  public void unpin(long inode, long moment) {
-    lock.lock();
-    try {
-      pins.computeIfPresent(
-          inode,
-          (i, moments) -> {
-            moments.remove((Long) moment);
-            return moments.isEmpty() ? null : moments;
-          });
-    } finally {
-      lock.unlock();
-    }
+  public synchronized void pin(Pin pin) {
+    start();
+    pins.merge(pin, 1, Integer::sum);
+  }
+
+  public synchronized void unpin(Pin pin) {
+    pins.computeIfPresent(pin, (_, readers) -> readers == 1 ? null : readers - 1);
   }
 
   private void start() {
@@ -120,86 +99,86 @@ public final class KeepAlive implements AutoCloseable {
     boolean holding = true;
     while (holding) {
       try {
-        var _ = changed.await(interval.toNanos());
-        holding = renew();
+        var _ = closing.await(interval.toNanos());
+        holding = renewAll();
       } catch (InterruptedException e) {
-        ended();
+        synchronized (this) {
+          thread = null;
+        }
         return;
       } catch (OutOfMemoryError e) {
-        // There may be some again before anything runs out. Saying so would need some, too.
+        // Retry in the next period. Logging would need memory too.
       }
     }
   }
 
-  private void ended() {
-    lock.lock();
-    try {
-      thread = null;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /** Returns false if there is nothing to renew: then this thread is over. */
-  private boolean renew() {
+  /** Returns false if there is nothing to renew, which ends the thread. */
+  private boolean renewAll() {
     long[] epochs;
-    long[] inodes;
-    long[] agesMs;
-    lock.lock();
-    try {
+    List<Pin> held;
+    synchronized (this) {
       if (closed || (leases.isEmpty() && pins.isEmpty())) {
         thread = null;
         return false;
       }
-      epochs = leases.stream().mapToLong(Long::longValue).toArray();
-      inodes = pins.keySet().stream().mapToLong(Long::longValue).toArray();
-      long now = world.nanoTime();
-      agesMs =
-          Arrays.stream(inodes)
-              .map(i ->
-                  TimeUnit.NANOSECONDS.toMillis(
-                      now - Objects.requireNonNull(pins.get(i)).getFirst()))
-              .toArray();
-    } finally {
-      lock.unlock();
+      epochs = toArray(leases);
+      held = List.copyOf(pins.keySet());
     }
-    renew(epochs, inodes, agesMs);
-    return true;
-  }
-
-  private void renew(long[] epochs, long[] inodes, long[] agesMs) {
     try {
-      MasterReply.Alive alive =
-          masters.query(
-              new MasterRequest.KeepAlive(masters.clientId(), epochs, inodes, agesMs),
-              MasterReply.Alive.class);
-      lock.lock();
-      try {
-        for (long epoch : alive.lost()) {
-          if (leases.contains(epoch)) {
-            lost.add(epoch);
-          }
-        }
-      } finally {
-        lock.unlock();
-      }
+      renew(epochs, held);
     } catch (AshlarException e) {
-      if (!Thread.currentThread().isInterrupted()) { // else it is being closed
+      if (!Thread.currentThread().isInterrupted()) { // otherwise the client is closing
         LOG.warn("Leases and pins could not be renewed: {}", e.getMessage());
       }
     }
+    return true;
+  }
+
+  private void renew(long[] epochs, List<Pin> held) throws AshlarException {
+    long sentNs = world.nanoTime();
+    MasterReply.Alive alive = send(epochs, held);
+    synchronized (this) {
+      Arrays.stream(alive.lost()).filter(leases::contains).forEach(lost::add);
+      Arrays.stream(epochs).filter(leases::contains).forEach(epoch -> renewedNs.put(epoch, sentNs));
+    }
+  }
+
+  private MasterReply.Alive send(long[] epochs, List<Pin> held) throws AshlarException {
+    List<ExtentRequest.Pin> versions =
+        held.stream()
+            .map(pin -> new ExtentRequest.Pin(pin.inode(), pin.version()))
+            .distinct()
+            .toList();
+    try {
+      return masters.query(
+          new ExtentRequest.Renew(masters.clientId(), epochs, versions), MasterReply.Alive.class);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+    }
+    // Masters that predate extents pin a file by the age of its oldest reader.
+    long now = world.nanoTime();
+    Map<Long, Long> agesMs = new TreeMap<>();
+    held.forEach(pin ->
+        agesMs.merge(pin.inode(), TimeUnit.NANOSECONDS.toMillis(now - pin.sinceNs()), Math::max));
+    return masters.query(
+        new MasterRequest.KeepAlive(
+            masters.clientId(), epochs, toArray(agesMs.keySet()), toArray(agesMs.values())),
+        MasterReply.Alive.class);
+  }
+
+  private static long[] toArray(Collection<Long> values) {
+    return values.stream().mapToLong(Long::longValue).toArray();
   }
 
   @Override
   public void close() {
     World.Running running;
-    lock.lock();
-    try {
+    synchronized (this) {
       closed = true;
-      changed.raise();
+      closing.raise();
       running = thread;
-    } finally {
-      lock.unlock();
     }
     if (running != null) {
       running.interrupt();

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.write;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mailbox;
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -20,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +51,7 @@ final class ChunkSender implements AutoCloseable {
   private final String name;
   private final ClientServices services;
   private final Policy policy;
-  private final PlaceSource places;
+  private final ChunkPlaces places;
   private final Committed committed;
   private final StripeCoder coder;
   private final Mailbox<Lane.Send> mailbox;
@@ -65,7 +65,7 @@ final class ChunkSender implements AutoCloseable {
       String name,
       ClientServices services,
       Policy policy,
-      PlaceSource places,
+      ChunkPlaces places,
       Committed committed) {
     this.name = name;
     this.services = services;
@@ -175,7 +175,7 @@ final class ChunkSender implements AutoCloseable {
             late,
             "was given up: it took over "
                 + (now - late.sentAtNs()) / 1_000_000
-                + " ms where its sisters were done",
+                + " ms while the other servers had finished",
             true);
       }
     }
@@ -244,7 +244,7 @@ final class ChunkSender implements AutoCloseable {
           sent.settled(lane.index());
         }
       } else {
-        giveUp(chunk, lane, "answered with something that is not for a client", false);
+        giveUp(chunk, lane, "sent an unexpected reply", false);
       }
     }
     push(chunk);
@@ -257,9 +257,9 @@ final class ChunkSender implements AutoCloseable {
       case STALE_EPOCH, LEASE_LOST ->
           throw new AshlarException(
               ErrorCode.LEASE_LOST,
-              "Somebody else may write "
+              "Lost the lease on "
                   + name
-                  + " by now, what was written since the last fsync is dropped: "
+                  + " and with it all writes since the last fsync: "
                   + error.getMessage(),
               error);
       case UNAVAILABLE, TIMEOUT, INTERNAL, DISK_FAILED ->
@@ -332,7 +332,7 @@ final class ChunkSender implements AutoCloseable {
       if (full != null) {
         // There may be others, which whoever has the content can try; if not, the master says so
         // once it has heard of these.
-        pause(HEARD_MS);
+        Waits.sleep(services.world(), HEARD_MS);
         var _ = elsewhere(chunk);
       }
       throw gone(chunk, troubles);
@@ -379,7 +379,7 @@ final class ChunkSender implements AutoCloseable {
    */
   private void place(ChunkWrite chunk) throws AshlarException {
     if (chunk.restarts() > 0) {
-      pause(RESTART_PAUSE_MS << chunk.restarts());
+      Waits.sleep(services.world(), RESTART_PAUSE_MS << chunk.restarts());
     }
     services.stats().restarted();
     chunk.restart(elsewhere(chunk));
@@ -418,18 +418,17 @@ final class ChunkSender implements AutoCloseable {
 
   private AshlarException noRoom(ChunkWrite chunk, String full) {
     return new AshlarException(
-        ErrorCode.NO_SPACE,
-        "There is no room for chunk " + chunk.index() + " of " + name + ": " + full);
+        ErrorCode.NO_SPACE, "No space for chunk " + chunk.index() + " of " + name + ": " + full);
   }
 
   private AshlarException tired(ChunkWrite chunk, String troubles) {
     return new AshlarException(
         ErrorCode.UNAVAILABLE,
-        "Too few chunk servers take chunk "
+        "Too few chunk servers accepted chunk "
             + chunk.index()
             + " of "
             + name
-            + " (needed are "
+            + " (it needs "
             + policy.minimumBlocks()
             + " blocks of "
             + policy.width()
@@ -449,15 +448,6 @@ final class ChunkSender implements AutoCloseable {
             + " was written, and its first bytes are no longer in memory to send them elsewhere: "
             + troubles
             + ". Write it again");
-  }
-
-  private void pause(long ms) throws AshlarException {
-    try {
-      services.world().sleep(TimeUnit.MILLISECONDS.toNanos(ms));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.TIMEOUT, "Interrupted while writing " + name, e);
-    }
   }
 
   /**

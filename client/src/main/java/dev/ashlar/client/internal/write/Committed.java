@@ -1,11 +1,18 @@
 package dev.ashlar.client.internal.write;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
 
 /** Reads what a file has at present. */
 @FunctionalInterface
-public interface Committed {
+interface Committed {
+  /** For new chunks, which share no bytes with committed ones. */
+  Committed NOTHING =
+      (_, _) -> {
+        throw new AshlarException(ErrorCode.INTERNAL, "A new chunk has no bytes to read again");
+      };
+
   /**
    * Fills {@code target} with the bytes of the file from {@code offset}; those past its end are
    * zeros.

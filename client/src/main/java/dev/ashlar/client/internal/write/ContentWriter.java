@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.write;
 
 import dev.ashlar.client.internal.buffer.PiecePool;
+import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -34,7 +35,7 @@ public final class ContentWriter implements AutoCloseable {
 
   private final String name;
   private final Policy policy;
-  private final PlaceSource places;
+  private final ChunkPlaces places;
   private final Committed committed;
   private final boolean resumable;
   private final StripeCoder coder;
@@ -60,11 +61,11 @@ public final class ContentWriter implements AutoCloseable {
    * @param resumable whether more may be written after {@link #seal}
    * @param committed reads the bytes that the file has
    */
-  public ContentWriter(
+  ContentWriter(
       String name,
       ClientServices services,
       Policy policy,
-      PlaceSource places,
+      ChunkPlaces places,
       long size,
       boolean resumable,
       Committed committed)
@@ -149,6 +150,17 @@ public final class ContentWriter implements AutoCloseable {
     } catch (Throwable e) { // out of memory, too: the last stripe may be gone by then
       broken = e;
       throw e;
+    }
+  }
+
+  /** Takes the rest of a stream. */
+  public void writeAll(ContentStream stream) throws AshlarException {
+    for (List<ByteBuffer> views = stream.next(Long.MAX_VALUE);
+        !views.isEmpty();
+        views = stream.next(Long.MAX_VALUE)) {
+      for (ByteBuffer view : views) {
+        write(view);
+      }
     }
   }
 

@@ -235,7 +235,7 @@ final class Lane {
     tookNs = afterNs;
     if (refused != null && send.after() >= refused.after()) {
       if (send.after() > refused.after()) {
-        return "it took bytes without those before them";
+        return "it accepted a write out of order";
       }
       tookNs += refusedForNs;
       refusedForNs = 0;
@@ -256,17 +256,17 @@ final class Lane {
     }
     if (keptKnown) {
       if (s.root() != Checksums.root(crcs.toArray(), crcs.size(), length)) {
-        return "what it sealed has other checksums than what was sent";
+        return "the checksums of the sealed block differ from the data sent";
       }
     } else {
       int kept = BlockLayout.slices(chunk.keep());
       int[] mine = crcs.toArray();
       if (s.crcs().length != kept + mine.length
           || !Arrays.equals(mine, 0, mine.length, s.crcs(), kept, s.crcs().length)) {
-        return "what it sealed has other checksums than what was sent";
+        return "the checksums of the sealed block differ from the data sent";
       }
       if (s.root() != Checksums.root(s.crcs(), s.crcs().length, length)) {
-        return "the root of what it sealed does not match its checksums";
+        return "the root of the sealed block does not match its checksums";
       }
       crcs.set(s.crcs());
       keptKnown = true;

@@ -153,7 +153,7 @@ public final class Packer {
           .completeExceptionally(
               new AshlarException(
                   ErrorCode.TIMEOUT,
-                  file.title() + " may not have been written: look whether it is there"));
+                  file.title() + " may not have been written: check whether it exists"));
     }
   }
 

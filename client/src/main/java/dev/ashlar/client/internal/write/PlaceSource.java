@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * Places for the next chunks of a file that is written, asked for ahead in growing numbers. For one
  * thread.
  */
-public final class PlaceSource {
+final class PlaceSource implements ChunkPlaces {
   private static final int MOST_AHEAD = 8;
 
   private final MasterClient masters;
@@ -43,7 +43,7 @@ public final class PlaceSource {
    * @param expectedChunks index after the last chunk that is expected, Long.MAX_VALUE if unknown
    * @param initial places that are known already, from {@code first} on
    */
-  public PlaceSource(
+  PlaceSource(
       MasterClient masters,
       long inode,
       long epoch,
@@ -62,7 +62,8 @@ public final class PlaceSource {
    * The place of a chunk: of the next one, or once more of one that was committed since. Waits for
    * it if need be, asks for those after it.
    */
-  ChunkPlace take(int index) throws AshlarException {
+  @Override
+  public ChunkPlace take(int index) throws AshlarException {
     if (ready.isEmpty() && asked != null && index >= askedFrom) {
       takeAsked(asked);
     }
@@ -94,6 +95,7 @@ public final class PlaceSource {
    * Waits for what was asked for ahead, whatever came of it: carried out later it would take away
    * what another writer of the same file has written there.
    */
+  @Override
   public void settle() {
     CompletableFuture<List<ChunkPlace>> future = asked;
     if (future != null) {
@@ -157,7 +159,8 @@ public final class PlaceSource {
   }
 
   /** Another place for a chunk that could not be written where it was. */
-  ChunkPlace instead(int index, long[] avoidGroups) throws AshlarException {
+  @Override
+  public ChunkPlace instead(int index, long[] avoidGroups) throws AshlarException {
     return only(allocate(index, 1, true, avoidGroups));
   }
 

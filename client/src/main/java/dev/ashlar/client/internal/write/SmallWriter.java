@@ -79,6 +79,19 @@ public final class SmallWriter implements FileWriter {
     return large == null ? total : total + large.transferFrom(source, limit - total);
   }
 
+  @Override
+  public void skip(long bytes) throws AshlarException {
+    checkOpen();
+    if (large == null && bytes > 0 && services.level().hasExtents()) {
+      grow();
+    }
+    if (large != null) {
+      large.skip(bytes);
+    } else {
+      FileWriter.super.skip(bytes);
+    }
+  }
+
   private void ensure(int bytes) {
     if (bytes > held.capacity()) {
       ByteBuffer larger =

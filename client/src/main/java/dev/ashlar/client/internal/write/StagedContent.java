@@ -3,12 +3,12 @@ package dev.ashlar.client.internal.write;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Codes;
+import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 
 /**
@@ -16,21 +16,17 @@ import dev.ashlar.protocol.message.MasterReply.Opened;
  * it is closed before it was {@link #published}. For one thread at a time.
  */
 public final class StagedContent implements AutoCloseable {
-  private final ClientServices services;
+
   private final String name;
-  private final long inode;
-  private final long epoch;
+  private final Lease lease;
   private final Policy policy;
   private final ContentWriter writer;
   private boolean open = true;
-  private boolean published;
 
-  private StagedContent(
-      ClientServices services, String name, Opened opened, Policy policy, ContentWriter writer) {
-    this.services = services;
+  private StagedContent(String name, Lease lease, Policy policy, ContentWriter writer) {
+
     this.name = name;
-    this.inode = opened.attr().inode();
-    this.epoch = opened.epoch();
+    this.lease = lease;
     this.policy = policy;
     this.writer = writer;
   }
@@ -70,9 +66,9 @@ public final class StagedContent implements AutoCloseable {
   public static StagedContent of(
       ClientServices services, String name, Opened opened, long expectedSize)
       throws AshlarException {
-    services.keepAlive().holdLease(opened.epoch());
+    Lease lease = new Lease(services, opened);
     try {
-      Policy policy = policy(opened.attr());
+      Policy policy = Codes.policy(opened.attr().policy());
       long expected =
           expectedSize < 0
               ? Long.MAX_VALUE
@@ -86,46 +82,25 @@ public final class StagedContent implements AutoCloseable {
               expected,
               opened.chunks());
       ContentWriter writer =
-          new ContentWriter(
-              name,
-              services,
-              policy,
-              places,
-              0,
-              false,
-              (offset, target) -> {
-                throw new AshlarException(
-                    ErrorCode.INTERNAL, "A new file has no bytes to read again");
-              });
+          new ContentWriter(name, services, policy, places, 0, false, Committed.NOTHING);
       writer.expect(expectedSize);
-      return new StagedContent(services, name, opened, policy, writer);
+      return new StagedContent(name, lease, policy, writer);
     } catch (Throwable e) { // out of memory, too: the lease would be renewed for ever
-      abandon(services, opened.attr().inode(), opened.epoch());
+      lease.closeInBackground();
       throw e;
     }
   }
 
-  /** The policy of a file. */
-  public static Policy policy(Attr attr) throws AshlarException {
-    try {
-      return Policy.parse(attr.policy());
-    } catch (IllegalArgumentException e) {
-      throw new AshlarException(
-          ErrorCode.INTERNAL,
-          "The master names a policy that this client does not know for inode "
-              + attr.inode()
-              + ": "
-              + e.getMessage(),
-          e);
-    }
+  Lease lease() {
+    return lease;
   }
 
   public long inode() {
-    return inode;
+    return lease.inode();
   }
 
   public long epoch() {
-    return epoch;
+    return lease.epoch();
   }
 
   public Policy policy() {
@@ -144,10 +119,10 @@ public final class StagedContent implements AutoCloseable {
   /** Makes all bytes durable, to be published now. */
   public ContentWriter.Publishable seal() throws AshlarException {
     writer.seal();
-    if (services.keepAlive().isLost(epoch)) {
+    if (lease.isLost()) {
       throw new AshlarException(
           ErrorCode.LEASE_LOST,
-          "The masters did not hear of this client for too long and dropped "
+          "The masters did not hear from this client for too long and dropped "
               + name
               + ": write it again");
     }
@@ -156,7 +131,7 @@ public final class StagedContent implements AutoCloseable {
 
   /** A commit took the lease: there is nothing to give back. */
   public void published() {
-    published = true;
+    lease.releasedByCommit();
   }
 
   @Override
@@ -166,28 +141,6 @@ public final class StagedContent implements AutoCloseable {
     }
     open = false;
     writer.close();
-    if (published) {
-      services.keepAlive().dropLease(epoch);
-    } else {
-      abandon(services, inode, epoch);
-    }
-  }
-
-  /** Gives the lease back, and with it all that was staged; if that fails the lease runs out. */
-  private static void abandon(ClientServices services, long inode, long epoch) {
-    services.keepAlive().dropLease(epoch);
-    services
-        .world()
-        .startLight(
-            "ashlar-client-abandon",
-            () -> {
-              try {
-                services
-                    .masters()
-                    .submit(new Command.ReleaseLease(inode, epoch), MasterReply.Done.class);
-              } catch (AshlarException e) {
-                // Nobody renews the lease: it runs out by itself.
-              }
-            });
+    lease.closeInBackground();
   }
 }

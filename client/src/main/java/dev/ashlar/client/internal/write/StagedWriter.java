@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A put: a staged file without a name, which gets it with its commit. A small file costs two round
@@ -30,6 +31,9 @@ public final class StagedWriter implements FileWriter {
   private final StageOptions options;
   private final StagedContent staged;
   private boolean committed;
+
+  /** Takes over at the first hole. */
+  private @Nullable SparseWriter sparse;
 
   private StagedWriter(
       ClientServices services,
@@ -70,6 +74,9 @@ public final class StagedWriter implements FileWriter {
   @Override
   public int write(ByteBuffer source) throws AshlarException {
     checkOpen();
+    if (sparse != null) {
+      return sparse.write(source);
+    }
     int count = source.remaining();
     staged.writer().write(source);
     publishSome();
@@ -79,6 +86,9 @@ public final class StagedWriter implements FileWriter {
   @Override
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
     checkOpen();
+    if (sparse != null) {
+      return sparse.transferFrom(source, limit);
+    }
     long total = 0;
     while (total < limit) {
       long part = Math.min(limit - total, 1L << 30);
@@ -90,6 +100,23 @@ public final class StagedWriter implements FileWriter {
       }
     }
     return total;
+  }
+
+  @Override
+  public void skip(long bytes) throws AshlarException {
+    checkOpen();
+    if (sparse == null && bytes > 0 && services.level().hasExtents()) {
+      Attr prefix = commit(staged.seal(), Command.Link.NONE, false);
+      staged.writer().settle();
+      MutableFile file =
+          new MutableFile(services, name, staged.lease(), prefix, MutableFile.Throttle.NONE);
+      sparse = new SparseWriter(services.world(), file, link, options);
+    }
+    if (sparse != null) {
+      sparse.skip(bytes);
+    } else {
+      FileWriter.super.skip(bytes);
+    }
   }
 
   private void publishSome() throws AshlarException {
@@ -145,7 +172,7 @@ public final class StagedWriter implements FileWriter {
 
   @Override
   public long size() {
-    return staged.writer().size();
+    return sparse != null ? sparse.size() : staged.writer().size();
   }
 
   /** Makes all bytes durable, which {@link #commit} does otherwise. */
@@ -156,7 +183,7 @@ public final class StagedWriter implements FileWriter {
   @Override
   public Attr commit() throws AshlarException {
     checkOpen();
-    Attr attr = commit(staged.seal(), link, true);
+    Attr attr = sparse != null ? sparse.commit() : commit(staged.seal(), link, true);
     committed = true;
     staged.published();
     close();
@@ -186,6 +213,9 @@ public final class StagedWriter implements FileWriter {
 
   @Override
   public void close() {
+    if (sparse != null) {
+      sparse.close();
+    }
     staged.close();
   }
 }

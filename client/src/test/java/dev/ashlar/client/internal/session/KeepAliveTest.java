@@ -5,8 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.FakeCluster;
 import dev.ashlar.client.StillWorld;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -35,6 +38,10 @@ class KeepAliveTest {
         String address, Message message, @Nullable ByteBuf payload, Duration timeout) {
       if (asked.incrementAndGet() == 1) {
         throw new OutOfMemoryError("simulated");
+      }
+      if (message instanceof ExtentRequest.Renew) {
+        return CompletableFuture.failedFuture(
+            new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "an older master"));
       }
       renewed = (MasterRequest.KeepAlive) message;
       return CompletableFuture.completedFuture(
@@ -74,7 +81,7 @@ class KeepAliveTest {
     try (MasterClient client = client(masters);
         KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
       assertThrows(OutOfMemoryError.class, () -> keepAlive.holdLease(1));
-      assertThrows(OutOfMemoryError.class, () -> keepAlive.pin(2));
+      assertThrows(OutOfMemoryError.class, () -> keepAlive.pin(new KeepAlive.Pin(2, 1, 0)));
       keepAlive.holdLease(3);
       FakeCluster.await("a renewal", () -> masters.renewed != null);
       MasterRequest.KeepAlive renewed = Objects.requireNonNull(masters.renewed);
@@ -98,12 +105,13 @@ class KeepAliveTest {
     masters.asked.incrementAndGet();
     try (MasterClient client = client(masters);
         KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
-      long first = keepAlive.pin(5);
+      KeepAlive.Pin first = new KeepAlive.Pin(5, 1, clock.get());
+      keepAlive.pin(first);
       clock.addAndGet(TimeUnit.SECONDS.toNanos(7));
-      var _ = keepAlive.pin(5);
+      keepAlive.pin(new KeepAlive.Pin(5, 2, clock.get()));
       clock.addAndGet(TimeUnit.SECONDS.toNanos(2));
       FakeCluster.await("the age of the first", () -> isAge(masters, 9_000));
-      keepAlive.unpin(5, first);
+      keepAlive.unpin(first);
       FakeCluster.await("the age of the second", () -> isAge(masters, 2_000));
     }
   }

@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.compact;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply.Pack;
 import dev.ashlar.protocol.message.MasterReply.Packs;
@@ -10,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class RepackPlanTest {
+class ChunkPlanTest {
   private static final long OLD = 10;
   private static final long YOUNG = 1_000;
   private static final long BEFORE = 100;
@@ -25,9 +26,10 @@ class RepackPlanTest {
   }
 
   private static List<List<Long>> plan(Pack... packs) {
-    List<List<Pack>> batches = new RepackPlan(BEFORE).next(new Packs(List.of(packs), false));
+    var batches =
+        new ChunkPlan().next(LevelOnePacks.candidates(new Packs(List.of(packs), false), BEFORE));
     return batches.stream()
-        .map(batch -> batch.stream().map(p -> p.attr().inode()).toList())
+        .map(batch -> batch.stream().map(ExtentReply.ChunkCandidate::chunk).toList())
         .toList();
   }
 

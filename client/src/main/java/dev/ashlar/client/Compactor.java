@@ -1,0 +1,37 @@
+package dev.ashlar.client;
+
+import dev.ashlar.client.internal.compact.Compaction;
+import dev.ashlar.protocol.AshlarException;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Merges fragmented files, finishes policy changes, and empties mostly dead chunks and small packs.
+ * Readers and writers are not disturbed, and clones keep sharing their data. The leading master
+ * runs one; any client may run another. For one thread.
+ */
+public final class Compactor {
+  /** The {@link ClientConfig#memoryBytes} that suffices for 32 blocks with the largest cells. */
+  public static final long MEMORY_BYTES = 64 << 20;
+
+  private final Compaction compaction;
+
+  /**
+   * A compactor for a cluster.
+   *
+   * @param minPackAge at feature level 1, small packs are left alone until they are this old
+   */
+  public Compactor(AshlarFileSystem files, Duration minPackAge) {
+    this.compaction = new Compaction(files.services(), minPackAge);
+  }
+
+  /**
+   * Visits every candidate once. A failure does not stop the others, and is thrown at the end.
+   *
+   * @param proceed asked before each step; false ends the round
+   * @return the number of files and chunks that were compacted
+   */
+  public int round(BooleanSupplier proceed) throws AshlarException {
+    return compaction.round(proceed);
+  }
+}

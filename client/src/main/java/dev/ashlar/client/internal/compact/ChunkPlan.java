@@ -1,0 +1,79 @@
+package dev.ashlar.client.internal.compact;
+
+import dev.ashlar.client.internal.write.Packer;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
+import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Groups chunks into batches that are each copied into one new chunk: mostly dead chunks to free
+ * space, and small packs once they add up to a large one. So no byte is copied again and again.
+ * Keeps only one open batch per policy, because the candidates may not fit into memory.
+ */
+final class ChunkPlan {
+  /** A pack below this fraction of the largest pack is small. */
+  private static final int SMALL_DIVISOR = 4;
+
+  /** A pack with this many files is not small, however few bytes it has. */
+  private static final int MANY_FILES = Command.CommitPack.MAX_FILES / 2;
+
+  private final Map<String, Group> open = new TreeMap<>();
+
+  /** Takes the next page of candidates and returns the batches that are complete. */
+  List<List<ChunkCandidate>> next(ChunkCandidates page) {
+    List<List<ChunkCandidate>> batches = new ArrayList<>();
+    for (ChunkCandidate chunk : page.chunks()) {
+      open.computeIfAbsent(chunk.policy(), Group::new).offer(chunk, batches);
+    }
+    if (page.next() == 0) {
+      open.values().forEach(group -> group.drainTo(batches));
+    }
+    return batches;
+  }
+
+  static boolean mostlyDead(ChunkCandidate chunk) {
+    return chunk.liveBytes() < chunk.storedBytes() / 2;
+  }
+
+  private static final class Group {
+    private final long maxBytes;
+    private final List<ChunkCandidate> chunks = new ArrayList<>();
+    private long bytes;
+    private long references;
+
+    Group(String policy) {
+      this.maxBytes = Math.min(Packer.MOST_BYTES, Policy.parse(policy).chunkBytes());
+    }
+
+    void offer(ChunkCandidate chunk, List<List<ChunkCandidate>> batches) {
+      if (!mostlyDead(chunk) && !(chunk.pack() && small(chunk.storedBytes(), chunk.references()))) {
+        return;
+      }
+      if (bytes + chunk.liveBytes() > maxBytes
+          || references + chunk.references() > Command.CommitPack.MAX_FILES) {
+        drainTo(batches);
+      }
+      chunks.add(chunk);
+      bytes += chunk.liveBytes();
+      references += chunk.references();
+    }
+
+    void drainTo(List<List<ChunkCandidate>> batches) {
+      if (!small(bytes, references) || chunks.stream().anyMatch(ChunkPlan::mostlyDead)) {
+        batches.add(List.copyOf(chunks));
+      }
+      chunks.clear();
+      bytes = 0;
+      references = 0;
+    }
+
+    private boolean small(long size, long files) {
+      return size < maxBytes / SMALL_DIVISOR && files < MANY_FILES;
+    }
+  }
+}

@@ -1,0 +1,218 @@
+package dev.ashlar.client.internal.compact;
+
+import dev.ashlar.client.internal.buffer.RangeMap;
+import dev.ashlar.client.internal.read.ContentStream;
+import dev.ashlar.client.internal.read.Extent;
+import dev.ashlar.client.internal.read.ExtentSource;
+import dev.ashlar.client.internal.read.StoredChunk;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.client.internal.write.ChunkAllocator;
+import dev.ashlar.client.internal.write.ChunkUpload;
+import dev.ashlar.client.internal.write.ContentWriter;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Copies committed bytes into new chunks of one policy, a chunk at a time, and has the masters
+ * repoint every extent that still refers to them. It leases none of the affected files: bytes that
+ * are overwritten meanwhile simply do not move. For one thread.
+ */
+final class Relocator {
+  /** Bounds the time that the masters spend on one command. */
+  static final int MAX_MOVES = 4_096;
+
+  /** Each unreadable chunk costs seconds, so a relocator gives up after this many. */
+  private static final int MAX_UNREADABLE = 16;
+
+  private static final int MAX_ATTEMPTS = 3;
+  private static final String NAME = "the data being relocated";
+
+  private final ClientServices services;
+  private final Policy policy;
+  private final boolean useReserve;
+  private final LongConsumer onCopied;
+  private final List<Extent> batch = new ArrayList<>();
+  private final Set<Long> unreadable = new HashSet<>();
+  private long batchBytes;
+  private long movedBytes;
+  private @Nullable AshlarException readFailure;
+
+  /**
+   * A relocator with an empty batch.
+   *
+   * @param useReserve whether the copy frees more space than it takes
+   * @param onCopied receives the size of each finished batch
+   */
+  Relocator(ClientServices services, Policy policy, boolean useReserve, LongConsumer onCopied) {
+    this.services = services;
+    this.policy = policy;
+    this.useReserve = useReserve;
+    this.onCopied = onCopied;
+  }
+
+  Policy policy() {
+    return policy;
+  }
+
+  long movedBytes() {
+    return movedBytes;
+  }
+
+  /** Queues extents that fit into one chunk and are to be adjacent in it. */
+  void add(List<Extent> run) throws AshlarException {
+    long bytes = run.stream().mapToLong(Extent::length).sum();
+    if (batchBytes + bytes > policy.chunkBytes() || batch.size() + run.size() > MAX_MOVES) {
+      flush();
+    }
+    batch.addAll(run);
+    batchBytes += bytes;
+  }
+
+  /** Moves the rest. Fails afterwards if any chunk had to be skipped as unreadable. */
+  void finish() throws AshlarException {
+    flush();
+    if (readFailure != null) {
+      throw readFailure;
+    }
+  }
+
+  private void flush() throws AshlarException {
+    int attempts = 0;
+    while (true) {
+      batch.removeIf(extent -> unreadable.contains(extent.chunk().id()));
+      if (batch.isEmpty()) {
+        break;
+      }
+      try {
+        move(new Copy(batch));
+        break;
+      } catch (AshlarException e) {
+        boolean retry =
+            switch (e.code()) {
+              case DATA_LOST, DATA_AWAY ->
+                  e.equals(readFailure) && unreadable.size() < MAX_UNREADABLE;
+              case CONFLICT, LEASE_LOST -> ++attempts < MAX_ATTEMPTS;
+              default -> false;
+            };
+        if (!retry) {
+          throw e;
+        }
+      }
+    }
+    batch.clear();
+    batchBytes = 0;
+  }
+
+  private void move(Copy copy) throws AshlarException {
+    try (Lease scratch = Lease.ofNewFile(services, Attr.ROOT, 0, policy.toString());
+        ChunkAllocator allocator = new ChunkAllocator(services, scratch)) {
+      allocator.useReserve(useReserve);
+      ChunkUpload.Result target =
+          ChunkUpload.run(services, NAME, allocator, policy, copy.length, copy::writeTo);
+      Command relocate =
+          new ExtentCommand.Relocate(
+              scratch.inode(),
+              scratch.epoch(),
+              target.chunks(),
+              copy.moves(target.chunks().getFirst().index()));
+      movedBytes += services.masters().submit(relocate, ExtentReply.Relocated.class).bytes();
+    }
+    onCopied.accept(copy.length);
+  }
+
+  /** The referenced ranges of a chunk, or null if it no longer exists. */
+  static ExtentReply.@Nullable LiveRanges liveRanges(MasterClient masters, long group, long chunk)
+      throws AshlarException {
+    try {
+      return masters.query(
+          new ExtentRequest.GetLiveRanges(group, chunk), ExtentReply.LiveRanges.class);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_FOUND) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  /** The content of one new chunk. A source that is deleted meanwhile becomes unused padding. */
+  private final class Copy implements ExtentSource {
+    private final RangeMap<Extent> sources = new RangeMap<>();
+    private long length;
+
+    Copy(List<Extent> extents) {
+      for (Extent extent : extents) {
+        sources.put(extent.movedTo(length));
+        length += extent.length();
+      }
+    }
+
+    void writeTo(ContentWriter writer) throws AshlarException {
+      ContentStream stream = new ContentStream(services, this, NAME, 0, length, length);
+      try (stream) {
+        writer.writeAll(stream);
+      } catch (AshlarException e) {
+        if (e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.DATA_AWAY) {
+          unreadable.add(at(stream.position()).chunk().id());
+          readFailure = e;
+        }
+        throw e;
+      }
+    }
+
+    @Override
+    public Extent at(long offset) {
+      return Objects.requireNonNull(sources.at(offset));
+    }
+
+    @Override
+    public Extent refresh(long offset) throws AshlarException {
+      ChunkPlace old = at(offset).chunk().place();
+      ExtentReply.LiveRanges live = liveRanges(services.masters(), old.group(), old.chunk());
+      StoredChunk fresh =
+          live == null || live.chunk().place().version() != old.version()
+              ? null
+              : StoredChunk.of(live.chunk());
+      for (Extent source : sources.toList()) {
+        if (!source.isHole() && source.chunk().id() == old.chunk()) {
+          sources.put(new Extent(source.offset(), source.end(), fresh, source.chunkOffset()));
+        }
+      }
+      return at(offset);
+    }
+
+    List<ExtentCommand.Move> moves(int slot) {
+      List<ExtentCommand.Move> moves = new ArrayList<>();
+      for (Extent source : sources.toList()) {
+        if (!source.isHole()) {
+          ChunkPlace from = source.chunk().place();
+          moves.add(
+              new ExtentCommand.Move(
+                  from.group(),
+                  from.chunk(),
+                  from.version(),
+                  source.chunkOffset(),
+                  source.length(),
+                  slot,
+                  source.offset()));
+        }
+      }
+      return moves;
+    }
+  }
+}

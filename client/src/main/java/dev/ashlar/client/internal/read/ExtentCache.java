@@ -1,0 +1,141 @@
+package dev.ashlar.client.internal.read;
+
+import dev.ashlar.client.internal.buffer.RangeMap;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.World;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A bounded cache of one file's extent map. Holes are entries too, so a missing entry never reads
+ * as zeros. Thread-safe; no lock is held while a page is fetched.
+ */
+public final class ExtentCache implements ExtentSource {
+  private static final Logger LOG = LoggerFactory.getLogger(ExtentCache.class);
+  private static final int MAX_EXTENTS = 32_768;
+  private static final long REFRESH_INTERVAL_NS = 1_000_000_000L;
+
+  /** Asks the masters for at most {@code limit} extents from {@code offset}. */
+  @FunctionalInterface
+  public interface Fetcher {
+    ExtentPage fetch(long offset, int limit) throws AshlarException;
+  }
+
+  private final World world;
+  private final Fetcher fetcher;
+  private final int capacity;
+  private final RangeMap<Extent> extents = new RangeMap<>();
+  private long version;
+  private long evictionCursor;
+  private long lastPageEnd = -1;
+  private int pageSize = ExtentPage.SMALL;
+  private long refreshedNs;
+  private boolean refreshing;
+
+  public ExtentCache(World world, Fetcher fetcher) {
+    this(world, fetcher, MAX_EXTENTS);
+  }
+
+  ExtentCache(World world, Fetcher fetcher, int capacity) {
+    this.world = world;
+    this.fetcher = fetcher;
+    this.capacity = capacity;
+    this.refreshedNs = world.nanoTime() - REFRESH_INTERVAL_NS;
+  }
+
+  @Override
+  public Extent at(long offset) throws AshlarException {
+    Extent cached;
+    synchronized (this) {
+      cached = extents.at(offset);
+    }
+    return cached != null ? cached : fetch(offset).getFirst();
+  }
+
+  /** Fetches from the start of the outdated extent, so that all of it is replaced. */
+  @Override
+  public Extent refresh(long offset) throws AshlarException {
+    Extent outdated;
+    synchronized (this) {
+      outdated = extents.at(offset);
+    }
+    if (outdated != null) {
+      for (Extent extent : fetch(outdated.offset())) {
+        if (extent.end() > offset) {
+          return extent;
+        }
+      }
+    }
+    return fetch(offset).getFirst();
+  }
+
+  private List<Extent> fetch(long offset) throws AshlarException {
+    ExtentPage page = fetcher.fetch(offset, nextPageSize(offset));
+    add(page);
+    return page.extents();
+  }
+
+  /** Pages grow while the file is read in order. */
+  private synchronized int nextPageSize(long offset) {
+    pageSize = offset == lastPageEnd ? Math.min(ExtentPage.LARGE, pageSize * 4) : ExtentPage.SMALL;
+    return pageSize;
+  }
+
+  synchronized void add(ExtentPage page) {
+    lastPageEnd = page.end();
+    if (page.version() >= version) { // otherwise a commit overtook the answer
+      insert(page.extents());
+    }
+  }
+
+  /** Records the changes of a commit by the owner of this cache. */
+  public synchronized void apply(long newVersion, List<Extent> changes) {
+    version = newVersion;
+    insert(changes);
+  }
+
+  /** Drops all entries, and ignores pages older than {@code newVersion} from now on. */
+  public synchronized void reset(long newVersion) {
+    version = newVersion;
+    extents.clear();
+  }
+
+  private void insert(List<Extent> added) {
+    // Making room first keeps the cursor from evicting a page that a scan is about to read.
+    evictDownTo(Math.max(0, capacity - added.size() - 1));
+    added.forEach(extents::put);
+    evictDownTo(capacity);
+  }
+
+  private void evictDownTo(int size) {
+    while (extents.size() > size) {
+      Extent victim = extents.atOrAfter(evictionCursor);
+      evictionCursor = victim == null ? 0 : victim.end();
+      if (victim != null) {
+        extents.remove(victim.offset(), victim.end());
+      }
+    }
+  }
+
+  @Override
+  public synchronized void refreshSoon(long offset) {
+    if (!refreshing && world.nanoTime() - refreshedNs >= REFRESH_INTERVAL_NS) {
+      world.startLight("ashlar-client-extents", () -> refreshInBackground(offset));
+      refreshing = true;
+      refreshedNs = world.nanoTime();
+    }
+  }
+
+  private void refreshInBackground(long offset) {
+    try {
+      var _ = refresh(offset);
+    } catch (AshlarException e) {
+      LOG.debug("Could not refresh block locations: {}", e.getMessage());
+    } finally {
+      synchronized (this) {
+        refreshing = false;
+      }
+    }
+  }
+}

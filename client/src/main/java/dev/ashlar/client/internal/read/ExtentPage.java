@@ -1,0 +1,107 @@
+package dev.ashlar.client.internal.read;
+
+import dev.ashlar.client.internal.buffer.RangeMap;
+import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A master's answer about part of a file.
+ *
+ * @param attr null unless {@code version} is the current one
+ * @param extents extents and holes without gaps, at least one, from the requested offset
+ * @param pack a level-1 pack that the reader must pin itself, or null
+ */
+public record ExtentPage(
+    @Nullable Attr attr, long version, List<Extent> extents, @Nullable Attr pack) {
+  /** Masters answer a page of this many extents without queueing it. */
+  static final int SMALL = 16;
+
+  /** The page size for scans. */
+  public static final int LARGE = 1_000;
+
+  /** The offset of the next page; {@link Long#MAX_VALUE} after the last. */
+  public long end() {
+    return extents.getLast().end();
+  }
+
+  /** The first page of the current version of a path, pinned. */
+  static ExtentPage open(MasterClient masters, String path, boolean followLast)
+      throws AshlarException {
+    try {
+      return of(
+          masters.query(
+              new ExtentRequest.OpenExtents(path, followLast, SMALL, masters.clientId()),
+              ExtentReply.Extents.class),
+          0);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+      return ChunkLayouts.open(masters, path, followLast);
+    }
+  }
+
+  /**
+   * A page of the given version, pinned. A master that predates extents returns the current one.
+   */
+  static ExtentPage pinned(MasterClient masters, long inode, long version, long offset, int limit)
+      throws AshlarException {
+    try {
+      return query(
+          masters,
+          new ExtentRequest.GetExtents(
+              inode, version, offset, Long.MAX_VALUE, limit, masters.clientId()));
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+      return ChunkLayouts.fetch(masters, inode, offset, limit);
+    }
+  }
+
+  /** A page of the current version, not pinned. */
+  public static ExtentPage latest(MasterClient masters, long inode, long offset, int limit)
+      throws AshlarException {
+    return query(
+        masters,
+        new ExtentRequest.GetExtents(
+            inode, ExtentCommand.LATEST, offset, Long.MAX_VALUE, limit, 0));
+  }
+
+  private static ExtentPage query(MasterClient masters, ExtentRequest.GetExtents request)
+      throws AshlarException {
+    return of(masters.query(request, ExtentReply.Extents.class), request.offset());
+  }
+
+  private static ExtentPage of(ExtentReply.Extents reply, long offset) throws AshlarException {
+    List<StoredChunk> chunks = new ArrayList<>();
+    for (ExtentReply.Chunk chunk : reply.chunks()) {
+      chunks.add(StoredChunk.of(chunk));
+    }
+    List<Extent> data =
+        reply.extents().stream()
+            .map(e -> new Extent(e.offset(), e.end(), chunks.get(e.chunk()), e.chunkOffset()))
+            .toList();
+    return new ExtentPage(
+        reply.attr(), reply.version(), withHoles(data, offset, reply.end()), null);
+  }
+
+  static List<Extent> withHoles(List<Extent> data, long from, long to) throws AshlarException {
+    if (to <= from) {
+      throw new AshlarException(
+          ErrorCode.INTERNAL, "The master returned an empty page of extents at offset " + from);
+    }
+    RangeMap<Extent> all = new RangeMap<>();
+    all.put(Extent.hole(from, to));
+    data.stream().filter(extent -> extent.length() > 0).forEach(all::put);
+    return all.within(from, to);
+  }
+}

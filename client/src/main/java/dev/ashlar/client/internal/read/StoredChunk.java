@@ -1,0 +1,22 @@
+package dev.ashlar.client.internal.read;
+
+import dev.ashlar.client.internal.session.Codes;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply;
+
+/**
+ * A chunk that can be read.
+ *
+ * @param shared whether more than one file refers to it
+ */
+public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
+  public static StoredChunk of(ExtentReply.Chunk chunk) throws AshlarException {
+    return new StoredChunk(Codes.policy(chunk.policy()), chunk.place(), chunk.shared());
+  }
+
+  public long id() {
+    return place.chunk();
+  }
+}

@@ -1,0 +1,106 @@
+package dev.ashlar.client.internal.session;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The right to change one file, renewed until it is closed. Thread-safe. */
+public final class Lease implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Lease.class);
+
+  private final ClientServices services;
+  private final long inode;
+  private final long epoch;
+  private final AtomicBoolean held = new AtomicBoolean(true);
+
+  /** Takes over a lease that the masters granted. */
+  public Lease(ClientServices services, MasterReply.Opened opened) {
+    this.services = services;
+    this.inode = opened.attr().inode();
+    this.epoch = opened.epoch();
+    services.keepAlive().holdLease(epoch);
+  }
+
+  /** Creates an empty file without a name, which vanishes with its lease. */
+  public static Lease ofNewFile(ClientServices services, long parent, int mode, String policy)
+      throws AshlarException {
+    Command stage =
+        new Command.Stage(
+            parent, mode, services.config().uid(), services.config().gid(), policy, 0, new long[0]);
+    return new Lease(services, services.masters().submit(stage, MasterReply.Opened.class));
+  }
+
+  public long inode() {
+    return inode;
+  }
+
+  public long epoch() {
+    return epoch;
+  }
+
+  public boolean isLost() {
+    return services.keepAlive().isLost(epoch);
+  }
+
+  /** Fails if the lease is known to be lost. Sends nothing. */
+  public void check() throws AshlarException {
+    if (isLost()) {
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST,
+          "The lease on file "
+              + inode
+              + " was lost, and another client may be writing it: open the file again");
+    }
+  }
+
+  /** Like {@link #check}, but asks the masters unless the last periodic renewal succeeded. */
+  public void confirm() throws AshlarException {
+    if (!services.keepAlive().isFresh(epoch)) {
+      renew();
+    }
+    check();
+  }
+
+  /** Asks the masters, and fails if the lease is lost. */
+  public void renew() throws AshlarException {
+    check();
+    services.keepAlive().renewLease(epoch);
+    check();
+  }
+
+  /** Stops renewing, because a commit released the lease. */
+  public void releasedByCommit() {
+    held.set(false);
+    services.keepAlive().dropLease(epoch);
+  }
+
+  /** Returns the lease; the masters drop everything staged under it. */
+  public void release() throws AshlarException {
+    if (held.getAndSet(false)) {
+      services.keepAlive().dropLease(epoch);
+      services.masters().submit(new Command.ReleaseLease(inode, epoch), MasterReply.Done.class);
+    }
+  }
+
+  /** Like {@link #close}, without waiting for the masters. */
+  public void closeInBackground() {
+    if (held.get()) {
+      services.keepAlive().dropLease(epoch);
+      services.world().startLight("ashlar-client-abandon", this::close);
+    }
+  }
+
+  /** Like {@link #release}, but leaves the lease to expire if that fails. */
+  @Override
+  public void close() {
+    try {
+      release();
+    } catch (AshlarException e) {
+      LOG.debug("Could not release the lease on file {}: {}", inode, e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package dev.ashlar.client.internal.session;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** Waits through a {@link World} and reports interruption as an {@link AshlarException}. */
+public final class Waits {
+  private Waits() {}
+
+  public static void sleep(World world, long millis) throws AshlarException {
+    try {
+      world.sleep(TimeUnit.MILLISECONDS.toNanos(millis));
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  /** Waits for work on another thread, whose own requests all have deadlines. */
+  public static void await(World world, CompletableFuture<?> done) throws AshlarException {
+    try {
+      var _ = world.await(done, Long.MAX_VALUE);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    } catch (ExecutionException | TimeoutException e) {
+      throw Transport.asAshlar(e.getCause() == null ? e : e.getCause());
+    }
+  }
+
+  private static AshlarException interrupted(InterruptedException cause) {
+    Thread.currentThread().interrupt();
+    return new AshlarException(ErrorCode.TIMEOUT, "Interrupted while waiting for I/O", cause);
+  }
+}

@@ -1,0 +1,20 @@
+package dev.ashlar.client.internal.write;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.internal.read.ReadableFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import java.nio.ByteBuffer;
+
+/**
+ * A leased file behind a handle. {@link AshlarFileSystem} documents the operations. Thread-safe.
+ */
+public interface WritableFile extends ReadableFile {
+  int write(long offset, ByteBuffer source) throws AshlarException;
+
+  int append(ByteBuffer source) throws AshlarException;
+
+  Attr truncate(long size) throws AshlarException;
+
+  void checkLease() throws AshlarException;
+}

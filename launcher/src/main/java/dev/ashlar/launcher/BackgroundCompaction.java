@@ -1,0 +1,101 @@
+package dev.ashlar.launcher;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Compactor;
+import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.AshlarException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs the compactor on the leading master, as a client of its own cluster. */
+final class BackgroundCompaction implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(BackgroundCompaction.class);
+
+  /** Small level-1 packs are left alone for this many rounds, as more may follow. */
+  private static final int SETTLED_AFTER = 5;
+
+  private final MasterServer master;
+  private final String address;
+  private final Duration every;
+  private final CountDownLatch closed = new CountDownLatch(1);
+  private final Thread thread;
+
+  private BackgroundCompaction(MasterServer master, String name, String address, Duration every) {
+    this.master = master;
+    this.address = address;
+    this.every = every;
+    this.thread = Thread.ofPlatform().daemon().name(name + "-compactor").unstarted(this::run);
+  }
+
+  /**
+   * Starts the thread.
+   *
+   * @param address where clients reach the master
+   * @param every the pause between rounds
+   */
+  static BackgroundCompaction start(
+      MasterServer master, String name, String address, Duration every) {
+    BackgroundCompaction compaction = new BackgroundCompaction(master, name, address, every);
+    compaction.thread.start();
+    return compaction;
+  }
+
+  private void run() {
+    try {
+      while (awaitRound()) {
+        if (master.leads()) {
+          compactWhileLeading();
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // closed
+    }
+  }
+
+  private boolean awaitRound() throws InterruptedException {
+    return !closed.await(every.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private void compactWhileLeading() throws InterruptedException {
+    ClientConfig config =
+        ClientConfig.of(List.of(address, address)) // twice: no neighboring ports are tried
+            .withMemoryBytes(Compactor.MEMORY_BYTES)
+            .withMasterDeadline(Duration.ofSeconds(10));
+    try (AshlarFileSystem files = AshlarFileSystem.connect(config)) {
+      Compactor compactor = new Compactor(files, every.multipliedBy(SETTLED_AFTER));
+      do {
+        round(compactor);
+      } while (awaitRound() && master.leads());
+    } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
+      // A bug or a lack of memory must not end compaction for good.
+      LOG.error("Compaction failed, will retry", e);
+    }
+  }
+
+  private void round(Compactor compactor) {
+    try {
+      int compacted = compactor.round(() -> closed.getCount() > 0 && master.leads());
+      if (compacted > 0) {
+        LOG.info("Compacted {} files and chunks", compacted);
+      }
+    } catch (AshlarException e) {
+      LOG.info("Compaction failed, will retry: {}", e.getMessage());
+    }
+  }
+
+  @Override
+  public void close() {
+    closed.countDown();
+    thread.interrupt();
+    try {
+      thread.join(TimeUnit.SECONDS.toMillis(10));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}
