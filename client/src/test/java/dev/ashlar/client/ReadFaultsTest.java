@@ -137,7 +137,7 @@ class ReadFaultsTest {
       boolean away = last == Loss.STALLED;
       assertEquals(away ? ErrorCode.DATA_AWAY : ErrorCode.DATA_LOST, e.code());
       assertTrue(e.getMessage().contains("file " + attr.inode()), e.getMessage());
-      assertTrue(e.getMessage().contains("chunk 0"), e.getMessage());
+      assertTrue(e.getMessage().contains("chunk 1"), e.getMessage());
       for (int i = 0; i <= POLICY.m(); i++) {
         assertEquals(2, e.getMessage().split("block " + i + " ", -1).length, e.getMessage());
       }
