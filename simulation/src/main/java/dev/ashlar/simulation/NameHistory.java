@@ -89,7 +89,8 @@ final class NameHistory {
    */
   void read(byte @Nullable [] content, long fromNs, long toNs, String reader) {
     int least = least(fromNs);
-    for (int i = versions.size() - 1; i >= least; i--) {
+    // Versions can have equal content; the read only proves the oldest of them.
+    for (int i = least; i < versions.size(); i++) {
       Version v = versions.get(i);
       if (!v.never && v.begunNs <= toNs && Arrays.equals(v.content, content)) {
         seen.add(new long[] {toNs, i});

@@ -5,9 +5,11 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -79,7 +81,7 @@ final class Workload {
     }
   }
 
-  private static void pause(SimWorld world, long ns) {
+  static void pause(SimWorld world, long ns) {
     try {
       world.sleep(ns);
     } catch (InterruptedException e) {
@@ -142,6 +144,8 @@ final class Workload {
     if (n.open()) {
       Policy p = policy();
       put(fs, world, dir, n, p, size(p)); // as people do who were not told what became of it
+    } else if (random.nextBoolean() && !n.absent()) {
+      changeExtents(fs, world, dir, n);
     } else if (dice < 45) {
       append(fs, world, n);
     } else if (dice < 50) {
@@ -151,6 +155,47 @@ final class Workload {
     } else {
       rename(fs, world, dir, n);
     }
+  }
+
+  /** Overwrites, clones or re-encodes a file, once the cluster's feature level allows it. */
+  private void changeExtents(AshlarFileSystem fs, SimWorld world, Attr dir, NameHistory n) {
+    try {
+      if (fs.featureLevel() < FeatureLevel.EXTENTS) {
+        return;
+      }
+      long inode = inode(fs, n.path());
+      switch (random.nextInt(8)) {
+        case 0 -> fs.reencode(inode, policy().toString(), ProgressListener.NONE);
+        case 1 -> fs.setPolicy(inode, policy().toString());
+        case 2, 3 -> {
+          NameHistory to = own.get(random.nextInt(own.size()));
+          var _ =
+              change(
+                  world,
+                  to,
+                  n.acknowledged(),
+                  "clone of " + n.path(),
+                  () -> fs.cloneFile(inode, dir.inode(), last(to), StageOptions.DEFAULT));
+        }
+        default -> edit(fs, world, n, fs.open(inode, OpenMode.WRITE));
+      }
+    } catch (AshlarException e) {
+      note(world, "change extents of " + n.path(), e);
+    }
+  }
+
+  private void edit(AshlarFileSystem fs, SimWorld world, NameHistory n, FileHandle handle) {
+    try {
+      FileEditor editor = new FileEditor(fs, world, model, random, n, handle);
+      do {
+        editor.edit();
+        counts.writes++;
+        trace(world, owner + " edited " + n.path());
+      } while (random.nextInt(3) == 0);
+    } catch (AshlarException e) {
+      note(world, "edit " + n.path(), e);
+    }
+    fs.abort(handle);
   }
 
   private int size(Policy p) {
@@ -182,7 +227,7 @@ final class Workload {
   }
 
   /** One change of a name and what may have become of it. */
-  private interface Change {
+  interface Change {
     void make() throws AshlarException;
   }
 

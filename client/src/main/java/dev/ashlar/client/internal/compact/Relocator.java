@@ -21,8 +21,10 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongConsumer;
@@ -49,6 +51,10 @@ final class Relocator {
   private final LongConsumer onCopied;
   private final List<Extent> batch = new ArrayList<>();
   private final Set<Long> unreadable = new HashSet<>();
+
+  /** By chunk id: the ranges of that chunk in the batch. */
+  private final Map<Long, RangeMap<Extent>> queued = new HashMap<>();
+
   private long batchBytes;
   private long movedBytes;
   private @Nullable AshlarException readFailure;
@@ -75,13 +81,35 @@ final class Relocator {
   }
 
   /** Queues extents that fit into one chunk and are to be adjacent in it. */
-  void add(List<Extent> run) throws AshlarException {
+  void add(List<Extent> extents) throws AshlarException {
+    List<Extent> run = extents.stream().flatMap(extent -> notQueued(extent).stream()).toList();
     long bytes = run.stream().mapToLong(Extent::length).sum();
     if (batchBytes + bytes > policy.chunkBytes() || batch.size() + run.size() > MAX_MOVES) {
       flush();
     }
-    batch.addAll(run);
-    batchBytes += bytes;
+    for (Extent extent : run) {
+      for (Extent part : notQueued(extent)) {
+        batch.add(part);
+        batchBytes += part.length();
+        queued.computeIfAbsent(part.chunk().id(), _ -> new RangeMap<>()).put(part);
+      }
+    }
+  }
+
+  /**
+   * Clones refer to the same bytes, which are copied once. The parts are at their chunk offsets.
+   */
+  private List<Extent> notQueued(Extent extent) {
+    Extent whole = extent.movedTo(extent.chunkOffset());
+    RangeMap<Extent> parts = new RangeMap<>();
+    parts.put(whole);
+    RangeMap<Extent> known = queued.get(extent.chunk().id());
+    if (known != null) {
+      known
+          .within(whole.offset(), whole.end())
+          .forEach(part -> parts.remove(part.offset(), part.end()));
+    }
+    return parts.toList();
   }
 
   /** Moves the rest. Fails afterwards if any chunk had to be skipped as unreadable. */
@@ -116,6 +144,7 @@ final class Relocator {
       }
     }
     batch.clear();
+    queued.clear();
     batchBytes = 0;
   }
 

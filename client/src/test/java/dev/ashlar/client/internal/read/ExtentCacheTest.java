@@ -1,0 +1,70 @@
+package dev.ashlar.client.internal.read;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ChunkPlace;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+class ExtentCacheTest {
+  private static final StoredChunk CHUNK =
+      new StoredChunk(
+          Policy.parse("mirror-2"),
+          new ChunkPlace(
+              0,
+              1,
+              1,
+              0,
+              10,
+              10,
+              1,
+              1,
+              List.of(),
+              new int[0],
+              new BlockToken(1, 1, 1, 1, 1, 0, 0, new byte[0])),
+          false);
+
+  private int fetches;
+
+  private ExtentPage versionOne(long offset, int limit) {
+    fetches++;
+    return new ExtentPage(
+        null,
+        1,
+        LongStream.range(offset, offset + limit)
+            .mapToObj(at -> new Extent(at, at + 1, CHUNK, 0))
+            .toList(),
+        null);
+  }
+
+  @Test
+  void evictedExtentIsFetchedAgainAndNeverReadsAsAHole() throws Exception {
+    ExtentCache cache = new ExtentCache(RealWorld.INSTANCE, this::versionOne, 0);
+    assertFalse(cache.at(5).isHole());
+    assertFalse(cache.at(5).isHole());
+    assertEquals(2, fetches);
+  }
+
+  @Test
+  void scanOfMoreThanTheCacheHoldsFetchesEachPageOnce() throws Exception {
+    ExtentCache cache = new ExtentCache(RealWorld.INSTANCE, this::versionOne, 2_500);
+    for (int offset = 0; offset < 10_000; offset++) {
+      assertEquals(offset, cache.at(offset).offset());
+    }
+    assertEquals(13, fetches);
+  }
+
+  @Test
+  void pageOvertakenByACommitDoesNotUndoIt() throws Exception {
+    ExtentCache cache = new ExtentCache(RealWorld.INSTANCE, this::versionOne);
+    cache.apply(2, List.of(Extent.hole(3, 4)));
+    assertFalse(cache.at(0).isHole());
+    assertTrue(cache.at(3).isHole());
+  }
+}

@@ -1,0 +1,131 @@
+package dev.ashlar.simulation;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.Random;
+
+/**
+ * Changes one file through a handle and checks it against the model. The writer must see each
+ * change at once. A version enters the file's history only when its fsync starts, so any other
+ * client that sees a change early, or sees part of an fsync, is a violation.
+ */
+final class FileEditor {
+  private static final int MAX_OFFSET = 200_000;
+
+  private final AshlarFileSystem fs;
+  private final SimWorld world;
+  private final Model model;
+  private final Random random;
+  private final NameHistory history;
+  private final FileHandle handle;
+  private byte[] expected;
+
+  FileEditor(
+      AshlarFileSystem fs,
+      SimWorld world,
+      Model model,
+      Random random,
+      NameHistory history,
+      FileHandle handle) {
+    this.fs = fs;
+    this.world = world;
+    this.model = model;
+    this.random = random;
+    this.history = history;
+    this.handle = handle;
+    this.expected = Objects.requireNonNull(history.acknowledged()).clone();
+  }
+
+  /** Makes one version, then at times changes that are never published. */
+  void edit() throws AshlarException {
+    // Many small changes fragment the file enough for the compactor.
+    int changes = random.nextInt(5) == 0 ? 12 : 1 + random.nextInt(3);
+    for (int i = 0; i < changes; i++) {
+      change(changes > 3 ? 500 : 40_000);
+    }
+    verify();
+    if (random.nextInt(16) == 0) {
+      Workload.pause(world, random.nextInt(20) * 1_000_000_000L);
+    }
+    switch (random.nextInt(6)) {
+      case 0 -> {
+        expected = Arrays.copyOf(expected, offset());
+        publish(() -> fs.truncate(handle, expected.length));
+      }
+      case 1 -> {
+        publish(() -> fs.fsync(handle));
+        cloneRange();
+      }
+      default -> publish(() -> fs.fsync(handle));
+    }
+    if (random.nextBoolean()) {
+      change(20_000);
+      verify();
+    }
+  }
+
+  private int offset() {
+    return random.nextInt(Math.min(MAX_OFFSET, expected.length + 10_000));
+  }
+
+  private void change(int maxLength) throws AshlarException {
+    int offset = offset();
+    int length = 1 + random.nextInt(maxLength);
+    if (random.nextInt(5) == 0) {
+      fs.punchHole(handle, offset, length);
+      Arrays.fill(
+          expected,
+          Math.min(offset, expected.length),
+          Math.min(offset + length, expected.length),
+          (byte) 0);
+    } else {
+      byte[] bytes = Content.of(model.stamp(), length);
+      fs.write(handle, offset, ByteBuffer.wrap(bytes));
+      expect(offset, bytes);
+    }
+  }
+
+  private void expect(int offset, byte[] bytes) {
+    expected = Arrays.copyOf(expected, Math.max(expected.length, offset + bytes.length));
+    System.arraycopy(bytes, 0, expected, offset, bytes.length);
+  }
+
+  private void cloneRange() throws AshlarException {
+    int from = random.nextInt(expected.length + 1);
+    int to = offset();
+    int length = 1 + random.nextInt(40_000);
+    expect(to, Arrays.copyOfRange(expected, from, from + length));
+    int version = history.begin(expected.clone(), world.scheduler().nowNs());
+    fs.cloneRange(handle.inode(), from, handle, to, length);
+    history.done(version, world.scheduler().nowNs());
+  }
+
+  /** After a failure the changes must still be there for a second fsync. */
+  private void publish(Workload.Change commit) throws AshlarException {
+    int version = history.begin(expected.clone(), world.scheduler().nowNs());
+    try {
+      commit.make();
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.INTERNAL || e.code() == ErrorCode.INVALID) {
+        throw new Violation("Publishing " + history.path() + " met a bug: " + e.getMessage(), e);
+      }
+      fs.fsync(handle);
+    }
+    history.done(version, world.scheduler().nowNs());
+  }
+
+  private void verify() throws AshlarException {
+    ByteBuffer read = ByteBuffer.allocate(expected.length + 1);
+    fs.read(handle, 0, read);
+    int mismatch = read.flip().mismatch(ByteBuffer.wrap(expected));
+    if (mismatch >= 0) {
+      throw new Violation(
+          "The writer of " + history.path() + " reads a wrong byte at offset " + mismatch);
+    }
+  }
+}
