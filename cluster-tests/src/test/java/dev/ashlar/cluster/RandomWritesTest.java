@@ -9,6 +9,8 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -41,7 +43,7 @@ class RandomWritesTest {
   }
 
   private static long rawUsed(AshlarFileSystem fs) throws AshlarException {
-    return fs.status().usedBytes();
+    return fs.status().disks().stream().mapToLong(ClusterStatus.Disk::usedBytes).sum();
   }
 
   @Test

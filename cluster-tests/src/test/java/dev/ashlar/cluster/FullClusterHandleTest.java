@@ -1,0 +1,65 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A handle survives a full cluster, and can free space on it. */
+@Tag("extended")
+class FullClusterHandleTest {
+  private static final int RECORD_BYTES = 4 << 20;
+
+  @Test
+  void punchingLetsAFailedFsyncSucceed() throws IOException {
+    byte[] record = new byte[RECORD_BYTES];
+    Seed.of(FullClusterHandleTest.class).random().nextBytes(record);
+    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
+        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      FileHandle log = fs.create(Attr.ROOT, "log", 0644, true, "");
+      do {
+        assertTrue(log.size() < 256 << 20, "the cluster never fills up");
+        fs.append(log, ByteBuffer.wrap(record));
+      } while (trySync(fs, log));
+      long synced = log.size() - RECORD_BYTES;
+      assertArrayEquals(record, read(fs, log, synced));
+
+      fs.punchHoleNow(log, 0, synced);
+      assertEquals(synced, fs.getattr(log.inode()).size());
+      assertEquals(0, fs.allocatedBytes(log.inode()));
+      Await.until("the punched space is free", Duration.ofMinutes(2), () -> trySync(fs, log));
+      fs.release(log);
+      assertArrayEquals(record, read(fs, fs.open(log.inode(), OpenMode.READ), synced));
+    }
+  }
+
+  private static boolean trySync(AshlarFileSystem fs, FileHandle handle) {
+    try {
+      fs.fsync(handle);
+      return true;
+    } catch (AshlarException e) {
+      assertEquals(ErrorCode.NO_SPACE, e.code(), e::getMessage);
+      return false;
+    }
+  }
+
+  private static byte[] read(AshlarFileSystem fs, FileHandle handle, long offset)
+      throws IOException {
+    ByteBuffer target = ByteBuffer.allocate(RECORD_BYTES);
+    fs.read(handle, offset, target);
+    return target.array();
+  }
+}
