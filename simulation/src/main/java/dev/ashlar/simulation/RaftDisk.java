@@ -1,5 +1,7 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.master.raft.LogApplier;
+import dev.ashlar.master.server.EmbeddedMaster;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -21,6 +23,7 @@ final class RaftDisk {
   private long synced;
   long term;
   String votedFor = "";
+  LogApplier applier = EmbeddedMaster.applier();
 
   MemoryStore store() {
     return store;

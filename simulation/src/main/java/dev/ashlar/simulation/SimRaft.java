@@ -1,6 +1,5 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.raft.ReadLease;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
@@ -51,7 +50,7 @@ final class SimRaft implements Replicator {
   private final Agreement agreement;
   private final Random random;
   private final Runnable io;
-  private final LogApplier applier = EmbeddedMaster.applier();
+
   private final ReadLease lease = new ReadLease(ELECTION_NS * 7 / 10, true);
   private final List<Proposal> waiting = new ArrayList<>();
   private final TreeMap<Long, List<Proposal>> underWay = new TreeMap<>();
@@ -402,7 +401,7 @@ final class SimRaft implements Replicator {
     List<byte[]> replies = new ArrayList<>();
     try (WriteTxn txn = disk.store().write()) {
       for (byte[] command : entry.commands()) {
-        replies.add(applier.apply(txn, entry.timeNs(), command));
+        replies.add(disk.applier.apply(txn, entry.timeNs(), command));
       }
       agreement.applied(name, index, entry, replies, txn);
       txn.setApplied(new Applied(entry.term(), index));

@@ -99,6 +99,7 @@ final class Simulation {
   }
 
   private void play() {
+    UpgradeScenario upgrade = new UpgradeScenario(plan, cluster, scheduler);
     cluster.start();
     await("a leader", 120 * S, () -> cluster.leader() != null);
     await(
@@ -107,8 +108,10 @@ final class Simulation {
         () ->
             Boolean.TRUE.equals(
                 auditor.ask((fs, world) -> checks.makeShared(fs, world, 2), 60 * S)));
+    upgrade.schedule();
     for (int round = 0; round < plan.rounds(); round++) {
       round(round);
+      upgrade.requireMigrated();
     }
     if (plan.catastrophe()) {
       catastrophe();

@@ -1,0 +1,85 @@
+package dev.ashlar.simulation;
+
+import dev.ashlar.master.raft.LogApplier;
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.util.SplittableRandom;
+import java.util.function.Predicate;
+
+/**
+ * Starts every third seed at feature level 1, and raises the level amid the first round's faults.
+ */
+final class UpgradeScenario {
+  private static final long RETRY_NS = 1_000_000_000L;
+
+  private final long seed;
+  private final Cluster cluster;
+  private final Scheduler scheduler;
+
+  /** To be created before the cluster starts. */
+  UpgradeScenario(Plan plan, Cluster cluster, Scheduler scheduler) {
+    seed = plan.seed();
+    this.cluster = cluster;
+    this.scheduler = scheduler;
+    for (Machine machine : cluster.machines()) {
+      if (seed % 3 == 0 && machine instanceof MasterMachine master) {
+        LogApplier real = master.disk().applier;
+        master.disk().applier =
+            (txn, timeNs, command) -> real.apply(txn, timeNs, atLevel1(command));
+      }
+    }
+  }
+
+  /** Replaces the creation of the cluster with the entry that a level-1 program writes. */
+  private static byte[] atLevel1(byte[] command) {
+    try {
+      return RecordCodec.decodeTagged(LogCommand.class, command)
+              instanceof ContentLogCommand.InitAtLevel m
+          ? RecordCodec.encodeTagged(m.init())
+          : command;
+    } catch (DecodeException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  void schedule() {
+    scheduler.after(new SplittableRandom(seed).nextLong(Plan.windowNs()), this::raise);
+  }
+
+  private void raise() {
+    MasterMachine leader = cluster.leader();
+    SimRaft raft = leader == null ? null : leader.raft();
+    if (leader != null && raft != null) {
+      if (holds(leader, t -> t.level() == FeatureLevel.LATEST)) {
+        return;
+      }
+      scheduler.trace().note(scheduler.nowNs(), "UPGRADE");
+      var _ =
+          raft.propose(
+              RecordCodec.encodeTagged(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST)));
+    }
+    scheduler.after(RETRY_NS, this::raise);
+  }
+
+  /** Once the cluster has recovered, no row of level 1 may be left. */
+  void requireMigrated() {
+    MasterMachine leader = cluster.leader();
+    if (leader != null
+        && !holds(
+            leader, t -> t.level() == FeatureLevel.LATEST && Migration.remaining(t, 1) == 0)) {
+      throw new Violation("The migration to extents did not finish");
+    }
+  }
+
+  private static boolean holds(MasterMachine master, Predicate<Tables> condition) {
+    try (ReadTxn txn = master.disk().store().read()) {
+      return condition.test(new Tables(txn));
+    }
+  }
+}
