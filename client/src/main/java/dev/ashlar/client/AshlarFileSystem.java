@@ -588,6 +588,13 @@ public final class AshlarFileSystem implements AutoCloseable {
     return masters.query(new FeatureRequest.GetFeatures(), FeatureReply.Features.class);
   }
 
+  /**
+   * Raises the feature level; see {@link FeatureRequest.Upgrade}. Migration continues afterwards.
+   */
+  public FeatureReply.Features upgrade(List<String> ignoredServers) throws AshlarException {
+    return masters.query(new FeatureRequest.Upgrade(ignoredServers), FeatureReply.Features.class);
+  }
+
   /** Tells the masters that a block cannot be read: they have it checked and rebuilt. */
   public void reportBad(BlockKey block, long disk, String reason) throws AshlarException {
     masters.query(new MasterRequest.ReportBad(block, disk, reason), MasterReply.Done.class);

@@ -29,6 +29,7 @@ public final class ClientCommands {
                 new HealthCommand(),
                 new RiskCommand(),
                 new FsckCommand(),
+                new UpgradeCommand(),
                 new WaitHealthyCommand(),
                 new MastersCommand())));
   }

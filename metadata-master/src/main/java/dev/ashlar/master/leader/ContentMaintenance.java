@@ -28,12 +28,14 @@ final class ContentMaintenance {
     planner = new ReclaimPlanner(pins);
   }
 
-  void run() {
+  void run(boolean mayReclaim) {
     if (!running.isDone()) {
       return;
     }
-    List<LogCommand> commands =
-        new ArrayList<>(metadata.read(txn -> planner.plan(new Tables(txn))));
+    List<LogCommand> commands = new ArrayList<>();
+    if (mayReclaim) {
+      commands.addAll(metadata.read(txn -> planner.plan(new Tables(txn))));
+    }
     if (metadata.level() >= FeatureLevel.EXTENTS) {
       int steps = metadata.read(txn -> Migration.remaining(new Tables(txn), MIGRATION_STEPS));
       commands.addAll(Collections.nCopies(steps, new ContentLogCommand.Migrate(MIGRATION_ROWS)));

@@ -43,11 +43,17 @@ public final class ContentService {
   private final Metadata metadata;
   private final Leases leases;
   private final VersionPins pins;
+  private final FeatureUpgrade upgrade;
 
   ContentService(Metadata metadata, Leases leases) {
     this.metadata = metadata;
     this.leases = leases;
     pins = leases.versionPins();
+    upgrade = new FeatureUpgrade(metadata, metadata.world()::nanoTime);
+  }
+
+  void heard(MasterRequest.Heartbeat h) {
+    upgrade.reported(h.server(), h.featureLevel());
   }
 
   /**
@@ -59,7 +65,11 @@ public final class ContentService {
   }
 
   /** To be called after the read barrier. */
-  public MasterReply answer(MasterRequest.Content request, ClusterView view, Tokens tokens)
+  public MasterReply answer(
+      MasterRequest.Content request,
+      ClusterView view,
+      Tokens tokens,
+      FeatureUpgrade.Masters masters)
       throws AshlarException {
     Reader reader =
         query -> metadata.read(txn -> query.apply(new ExtentQueries(txn, view, tokens)));
@@ -74,6 +84,10 @@ public final class ContentService {
         case GetLiveRanges m -> reader.ask(q -> q.liveRanges(m));
         case ScanContent m -> reader.ask(q -> q.scan(m));
         case InspectChunk m -> reader.ask(q -> q.inspect(m));
+        case FeatureRequest.Upgrade m -> {
+          upgrade.raise(m.ignoredServers(), masters);
+          yield metadata.read(txn -> features(new Tables(txn)));
+        }
         case FeatureRequest.GetFeatures _ -> metadata.read(txn -> features(new Tables(txn)));
       };
     } catch (Refusal refusal) {

@@ -169,6 +169,7 @@ public final class Leader {
     duty("expire tasks", board::expire);
     duty("give up on silent servers", () -> board.silent(liveness.freeSlots().keySet()));
     duty("record the history", rollback::run);
+    duty("migrate and reclaim extents", () -> contentMaintenance.run(!rollback.held()));
     if (rollback.held()) {
       return; // the remaining duties move or delete data
     }
@@ -176,7 +177,6 @@ public final class Leader {
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("heal", () -> healing.run(topology));
     duty("delete", () -> deleting.run(topology));
-    duty("migrate and reclaim extents", contentMaintenance::run);
   }
 
   /** Nobody is held to have been silent while this process could not hear. */
@@ -210,6 +210,7 @@ public final class Leader {
     if (!DiskAdmission.isFormatting(h, topology)) {
       heard.commands().forEach(this::proposeOnce);
     }
+    content.heard(h);
     reports.doubt(h.bad());
     h.results().forEach(board::result);
     board.listed(h.server(), h.beat(), h.tasks());

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest.Administer;
 import java.time.Duration;
@@ -84,6 +85,27 @@ final class Administration {
     };
   }
 
+  /**
+   * The highest feature level that a master supports; an empty address is looked up in the peers.
+   */
+  int supportedLevel(String name, String address) throws AshlarException {
+    if (name.equals(config.name())) {
+      return FeatureLevel.LATEST;
+    }
+    String known =
+        config.peers().stream()
+            .filter(p -> address.isEmpty() && p.name().equals(name))
+            .map(MasterConfig.Peer::clientAddress)
+            .findFirst()
+            .orElse(address);
+    Introduced answer = others.introduce(known, 0);
+    if (!answer.name().equals(name)) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "master " + answer.name() + " answers at " + known);
+    }
+    return answer.featureLevel();
+  }
+
   private static String count(Administer a, int wanted, String result) throws AshlarException {
     if (a.arguments().size() != wanted) {
       throw new AshlarException(
@@ -115,6 +137,15 @@ final class Administration {
           ErrorCode.INVALID, "A Raft address is written HOST:PORT, not '" + raftAddress + "'");
     }
     Introduced i = waitForJoiner(name, clientAddress);
+    if (Math.max(FeatureLevel.INITIAL, i.featureLevel()) < metadata.level()) {
+      throw new AshlarException(
+          ErrorCode.UNSUPPORTED_VERSION,
+          "Master "
+              + name
+              + " does not support feature level "
+              + metadata.level()
+              + ": update it before adding it");
+    }
     metadata.decide(
         new LogCommand.RegisterMaster(name, i.incarnation(), raftAddress, clientAddress));
   }

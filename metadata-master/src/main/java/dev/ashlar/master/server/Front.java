@@ -172,7 +172,10 @@ final class Front implements RpcHandler {
       case MasterRequest.StatFs _ -> node.metadata().topology().space(leader.view());
       case MasterRequest.GetLayout l -> layout(l, node, leader);
       case MasterRequest.Open o -> open(o, node, leader);
-      case MasterRequest.Content c -> leader.content().answer(c, leader.view(), leader.tokens());
+      case MasterRequest.Content c ->
+          leader
+              .content()
+              .answer(c, leader.view(), leader.tokens(), node.administration()::supportedLevel);
       default -> node.metadata().read(txn -> query(request, txn, leader.view(), leader.tokens()));
     };
   }

@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.server.Identity.Founder;
 import dev.ashlar.master.state.Roster;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterReply.KnownMaster;
 import dev.ashlar.protocol.message.MasterRequest.Introduce;
@@ -43,6 +44,7 @@ final class Introductions {
         me.group(),
         row != null ? row.incarnation() : known,
         me.founders().stream().map(f -> new KnownMaster(f.name(), f.incarnation())).toList(),
-        restoredFrom);
+        restoredFrom,
+        FeatureLevel.LATEST);
   }
 }

@@ -30,6 +30,7 @@ public final class FakeServer {
   final List<BadBlock> bad = new ArrayList<>();
   final Set<Long> wanted = new HashSet<>();
   public long boot = 1;
+  long freeBytes = CAPACITY;
   long beats;
   public boolean lists = true;
   public DiskState state = DiskState.UP;
@@ -43,7 +44,7 @@ public final class FakeServer {
   public Heartbeat heartbeat() {
     List<DiskReport> disks =
         lists
-            ? List.of(new DiskReport(disk, "/" + name, state, CAPACITY, 0, CAPACITY, 0, ""))
+            ? List.of(new DiskReport(disk, "/" + name, state, CAPACITY, 0, freeBytes, 0, ""))
             : List.of();
     Heartbeat h =
         new Heartbeat(

@@ -117,6 +117,7 @@ public sealed interface MasterReply extends Message {
    * @param callerKnownAs incarnation under which the caller's name is or was a member of that
    *     cluster, 0 if it never was
    * @param founders the first masters, as far as the answering one knows them
+   * @param featureLevel the highest level that the master supports; 0 stands for level 1
    * @param restoredFrom identifies the backup that a new directory holds; empty if it holds none
    */
   @Tag(315)
@@ -127,7 +128,8 @@ public sealed interface MasterReply extends Message {
       String raftGroup,
       long callerKnownAs,
       List<KnownMaster> founders,
-      String restoredFrom)
+      String restoredFrom,
+      int featureLevel)
       implements MasterReply {
     public Introduced(
         String name,
@@ -136,7 +138,7 @@ public sealed interface MasterReply extends Message {
         String raftGroup,
         long callerKnownAs,
         List<KnownMaster> founders) {
-      this(name, incarnation, formed, raftGroup, callerKnownAs, founders, "");
+      this(name, incarnation, formed, raftGroup, callerKnownAs, founders, "", 0);
     }
   }
 

@@ -1,0 +1,118 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.FeatureReply.Features;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.List;
+import org.apache.commons.cli.Options;
+
+/** upgrade: raises the cluster's feature level and follows the migration. */
+public final class UpgradeCommand implements CliCommand {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+  private static final int POLLS_PER_LINE = 10;
+
+  @Override
+  public String name() {
+    return "upgrade";
+  }
+
+  @Override
+  public String summary() {
+    return "enable this version's features after all servers have been updated";
+  }
+
+  @Override
+  public String arguments() {
+    return "[--status] [--ignore-servers NAME,...] [--json]";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Raises the feature level if every master and chunk server supports it, then waits while
+    the masters migrate the metadata. The cluster stays online and no file data moves. The
+    migration continues if this command is interrupted or a master restarts.
+
+    The level cannot be lowered: older masters cannot open the cluster afterwards.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOption(Opt.flag("status", "show the feature level and change nothing"))
+        .addOption(Opt.value("ignore-servers", "NAME,...", "chunk servers that are gone for good"))
+        .addOption(Opt.flag("json", "print one JSON object"));
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of("bin/ashlar upgrade --status", "bin/ashlar upgrade");
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException {
+    in.operands(0, 0, "no operand");
+    if (in.has("status") && in.has("ignore-servers")) {
+      throw new UsageException("--status cannot be combined with --ignore-servers");
+    }
+    try (Connection connection = Connection.open(in)) {
+      Features features =
+          in.has("status") ? connection.fs().features() : upgrade(connection.fs(), in);
+      in.terminal().out().println(in.has("json") ? Json.pretty(features) : describe(features));
+      return ExitCode.GOOD;
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT,
+            "The cluster is at feature level 1 and its masters run an older version: update and restart them first",
+            e);
+      }
+      throw e;
+    }
+  }
+
+  private static Features upgrade(AshlarFileSystem fs, Invocation in) throws IOException {
+    String ignored = in.text("ignore-servers");
+    Features features = fs.upgrade(ignored == null ? List.of() : List.of(ignored.split(",", -1)));
+    for (int poll = 1; features.migrating(); poll++) {
+      if (poll % POLLS_PER_LINE == 0) {
+        in.terminal().err().println(describe(features));
+      }
+      try {
+        Thread.sleep(POLL_INTERVAL);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException("Interrupted; the masters continue the migration");
+      }
+      features = fs.features();
+    }
+    return features;
+  }
+
+  private static String describe(Features f) {
+    String level = "Feature level " + f.level();
+    if (f.level() < f.supported()) {
+      return level + "; run 'ashlar upgrade' to raise it to " + f.supported();
+    }
+    if (!f.migrating()) {
+      return level + ": the cluster is up to date";
+    }
+    return level
+        + ": migrating, "
+        + (f.unmigratedChunks() < FeatureReply.MAX_COUNTED ? "" : "at least ")
+        + f.unmigratedChunks()
+        + " chunks left";
+  }
+}
