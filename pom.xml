@@ -15,6 +15,7 @@
     <module>metadata-master</module>
     <module>chunk-server</module>
     <module>client</module>
+    <module>volume</module>
     <module>launcher</module>
     <module>simulation</module>
     <module>torture</module>
@@ -45,6 +46,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>

@@ -1,0 +1,226 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.LogTail;
+import dev.ashlar.volume.log.LogWriter;
+import dev.ashlar.volume.log.SegmentTable;
+import dev.ashlar.volume.map.BlockMap;
+import dev.ashlar.volume.map.Extent;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reclaims the space of overwritten and trimmed blocks. It copies the live blocks of the emptiest
+ * segment to the end of the log, and then a checkpoint punches the segment out.
+ *
+ * <p>Cleaning starts when garbage exceeds {@link #TARGET} of the live data. Above {@link #LIMIT},
+ * writers clean too and may write half of what is freed, so they are slowed but never refused.
+ */
+final class Cleaner {
+  private static final Logger LOG = LoggerFactory.getLogger(Cleaner.class);
+  private static final double TARGET = 0.28;
+  private static final double LIMIT = 0.40;
+
+  /** Under load, a checkpoint must free this many times its own size. */
+  private static final int CHECKPOINT_PAYOFF = 8;
+
+  private final VolumeState state;
+  private final LogWriter writer;
+  private final int segmentBlocks;
+
+  /** Held for one step, and taken before the locks of the writer and the state. */
+  private final ReentrantLock stepLock = new ReentrantLock(true);
+
+  /** The blocks that may be written before the garbage is checked again. */
+  private final AtomicLong credit = new AtomicLong();
+
+  private final Set<Long> unreadable = new HashSet<>();
+  private volatile long sharedEnd;
+  private ByteBuffer window = ByteBuffer.allocate(0);
+
+  /** The part of the current victim that remains to be copied. It is processed backwards. */
+  private long victimStart;
+
+  private long victimEnd;
+
+  Cleaner(VolumeState state, LogWriter writer) {
+    this.state = state;
+    this.writer = writer;
+    segmentBlocks = state.segments.segmentBlocks();
+  }
+
+  void setSharedEnd(long position) {
+    sharedEnd = position;
+  }
+
+  /** Admits a write, after cleaning on the caller's thread if there is too much garbage. */
+  void admit(int blocks) throws AshlarException {
+    if (credit.addAndGet(-blocks) >= 0) {
+      return;
+    }
+    stepLock.lock();
+    try {
+      while (credit.get() < 0) {
+        SegmentTable.Usage usage = usage();
+        long limit = Math.max((long) (usage.live() * LIMIT), 3L * segmentBlocks);
+        long headroom = limit - usage.garbage() - usage.reclaimable();
+        if (headroom > 0 || !step(false)) {
+          // Half, because a flushed write of one block also appends a footer.
+          credit.set(Math.max(headroom / 2, state.config.batchBlocks()));
+        }
+      }
+    } finally {
+      stepLock.unlock();
+    }
+  }
+
+  /** Does a bounded amount of work. Returns false if none is needed. */
+  boolean step(boolean idle) throws AshlarException {
+    stepLock.lock();
+    try {
+      if (victimEnd > victimStart) {
+        copyWindow();
+        return true;
+      }
+      return chooseWork(idle || writer.isFull());
+    } finally {
+      stepLock.unlock();
+    }
+  }
+
+  private SegmentTable.Usage usage() throws AshlarException {
+    // A copy that exhausted the reserve of a full cluster would block the trims behind it.
+    long space = writer.isFull() ? 2 * state.config.maxBufferBytes() / BLOCK_BYTES : segmentBlocks;
+    return state.locked(() -> state.segments.usage(sharedEnd, unreadable, space));
+  }
+
+  private boolean chooseWork(boolean thorough) throws AshlarException {
+    SegmentTable.Usage usage = usage();
+    long tolerated = thorough ? Math.max(16, segmentBlocks / 32) : 2L * segmentBlocks;
+    double target = writer.isFull() ? 0 : TARGET;
+    boolean copy =
+        usage.victim() >= 0
+            && usage.garbage() > Math.max(tolerated, (long) (usage.live() * target));
+    long cost = state.locked(state::checkpointBlocks);
+    boolean urgent = writer.isFull() || (thorough && !copy);
+    if (usage.reclaimable() > (urgent ? 0 : cost * CHECKPOINT_PAYOFF)) {
+      writer.makeRoom();
+      state.change(state::checkpoint);
+      if (thorough) {
+        writer.flush();
+      }
+      return true;
+    }
+    if (copy) {
+      begin(usage.victim());
+    } else if (thorough) {
+      window = ByteBuffer.allocate(0);
+    }
+    return copy;
+  }
+
+  private void begin(long victim) throws AshlarException {
+    long end =
+        state.locked(() -> {
+          if (state.segments.segmentOf(state.tail.end() - 1) == victim) {
+            state.tail.startSegmentFrom(0);
+            var _ = state.tail.reserve(0); // the last segment of the table is never reclaimed
+          }
+          return state.segments.hasLiveBlocks(victim) ? state.segments.end(victim) : victim;
+        });
+    if (state.source.size() < end * BLOCK_BYTES) {
+      writer.flush();
+    }
+    victimStart = victim;
+    victimEnd = end;
+  }
+
+  /** Reads the end of the victim, at least one whole batch, and copies what is live in it. */
+  private void copyWindow() throws AshlarException {
+    long start = Math.max(victimStart, victimEnd - LogTail.MAX_BATCH_BLOCKS - 1);
+    int bytes = (int) (victimEnd - start) * BLOCK_BYTES;
+    if (window.capacity() < bytes) {
+      window = ByteBuffer.allocate(bytes);
+    }
+    try {
+      state.source.read(start * BLOCK_BYTES, window.clear().limit(bytes));
+      if (!state.locked(() -> state.segments.hasLiveBlocks(victimStart))) {
+        victimEnd = victimStart;
+      }
+      while (victimEnd > start) {
+        Footer footer = Footer.decode(windowBlocks(victimEnd - 1 - start, 1), victimEnd - 1);
+        if (footer.start() < start) {
+          break;
+        }
+        int copied = copyBatch(footer, start);
+        long earned = (victimEnd - footer.start() - copied) / 2;
+        credit.updateAndGet(now -> now > state.config.batchBlocks() ? now : now + earned);
+        victimEnd = footer.start();
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST && e.code() != ErrorCode.CORRUPT) {
+        throw e;
+      }
+      LOG.error(
+          "Cannot clean the segment at byte {}, keeping it: {}",
+          victimStart * BLOCK_BYTES,
+          e.getMessage());
+      unreadable.add(victimStart);
+      victimEnd = victimStart;
+    }
+  }
+
+  private ByteBuffer windowBlocks(long first, int count) {
+    return window.slice((int) first * BLOCK_BYTES, count * BLOCK_BYTES);
+  }
+
+  /** Returns the number of live blocks. */
+  private int copyBatch(Footer footer, long windowStart) throws AshlarException {
+    writer.makeRoom();
+    int copied = 0;
+    long next = footer.start();
+    for (LogEntry entry : footer.entries()) {
+      long position = next;
+      copied +=
+          switch (entry.kind()) {
+            case DATA -> state.locked(() -> copyData(entry, position, windowStart));
+            case MAP_PAGE -> state.locked(() -> copyPage(entry, position));
+            case TRIM, MANIFEST -> 0;
+          };
+      next += entry.payloadBlocks();
+    }
+    return copied;
+  }
+
+  private int copyData(LogEntry entry, long position, long windowStart) throws AshlarException {
+    int copied = 0;
+    for (int done = 0; done < entry.count(); ) {
+      long block = entry.block() + done;
+      BlockMap.Cursor cursor = state.map.seek(block);
+      Extent current = cursor.extent(entry.count() - done);
+      int count = current.count();
+      if (current.position() == position + done) {
+        count = state.put(cursor, block, count, windowBlocks(position + done - windowStart, count));
+        copied += count;
+      }
+      done += count;
+    }
+    return copied;
+  }
+
+  private int copyPage(LogEntry entry, long position) throws AshlarException {
+    boolean live = state.map.relocatePage(entry.level(), entry.block(), position);
+    state.afterChange();
+    return live ? entry.count() : 0;
+  }
+}

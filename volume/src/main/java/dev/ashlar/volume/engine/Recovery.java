@@ -1,0 +1,84 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.NumberList;
+import dev.ashlar.volume.map.BlockMap;
+import dev.ashlar.volume.map.Extent;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+
+/** Rebuilds the state of a volume from its latest checkpoint and the footers after it. */
+final class Recovery {
+  private Recovery() {}
+
+  static VolumeState recover(LogSource log, VolumeConfig config) throws AshlarException {
+    Footer last = Footer.readLast(log);
+    Deque<Footer> footers = new ArrayDeque<>(List.of(last));
+    while (footers.getFirst().start() > last.checkpoint()) {
+      footers.addFirst(Footer.read(log, footers.getFirst().previous()));
+    }
+    // The manifest ends in the first batch whose footer points at it.
+    List<Footer> manifestBatches = new ArrayList<>();
+    do {
+      manifestBatches.add(footers.removeFirst());
+    } while (manifestBatches.getLast().checkpoint() != last.checkpoint());
+    NumberList manifest = readManifest(log, manifestBatches);
+
+    VolumeState state = new VolumeState(log, config, last.segmentBlocks());
+    state.change(() -> {
+      state.map.restore(manifest);
+      manifestBatches.forEach(footer -> state.segments.extendThrough(footer.position()));
+      for (Footer footer : footers) {
+        replay(footer, state);
+      }
+      if (state.map.mappedBlocks() != last.mappedBlocks()) {
+        throw Blocks.corrupt("block count", last.position());
+      }
+      state.tail.resumeAfter(last, footers.size());
+    });
+    return state;
+  }
+
+  private static NumberList readManifest(LogSource log, List<Footer> batches)
+      throws AshlarException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    for (Footer footer : batches) {
+      List<LogEntry> entries = footer.entries();
+      if (entries.isEmpty() || entries.getLast().kind() != LogEntry.Kind.MANIFEST) {
+        throw Blocks.corrupt("manifest", footer.position());
+      }
+      byte[] part = new byte[entries.getLast().count() * BLOCK_BYTES];
+      log.read(footer.position() * BLOCK_BYTES - part.length, ByteBuffer.wrap(part));
+      bytes.writeBytes(part);
+    }
+    return NumberList.decode(bytes.toByteArray(), "manifest", batches.getFirst().start());
+  }
+
+  /** Applies the writes and trims of a batch. Pages of an unfinished checkpoint are garbage. */
+  private static void replay(Footer footer, VolumeState state) throws AshlarException {
+    state.segments.extendThrough(footer.position());
+    long position = footer.start();
+    for (LogEntry entry : footer.entries()) {
+      boolean isData = entry.kind() == LogEntry.Kind.DATA;
+      if (isData || entry.kind() == LogEntry.Kind.TRIM) {
+        for (int done = 0; done < entry.count(); ) {
+          BlockMap.Cursor cursor = state.map.seek(entry.block() + done);
+          int count = cursor.reach(entry.count() - done);
+          cursor.assign(count, isData ? position + done : Extent.UNMAPPED);
+          done += count;
+        }
+      }
+      position += entry.payloadBlocks();
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.log.LogTail;
+import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
+
+/**
+ * The geometry and resources of an open volume. Tests shrink the geometry.
+ *
+ * @param segmentBlocks the unit of cleaning in a new log; an existing log records its own
+ * @param batchBlocks the largest payload of a batch
+ * @param pageRows the most rows of a map page
+ * @param replayBatches batches after which a checkpoint is due, which bounds the time to attach
+ * @param memoryBytes for buffered writes and cached map pages; may change while the volume is open
+ * @param maxBufferBytes the limit on writes that are acknowledged but not yet durable
+ * @param clock monotonic, in nanoseconds
+ * @param readers runs the parts of a fragmented read
+ * @param onBatchFull signals, without blocking, that {@link Volume#writeBehind} has work
+ */
+public record VolumeConfig(
+    int segmentBlocks,
+    int batchBlocks,
+    int pageRows,
+    int replayBatches,
+    LongSupplier memoryBytes,
+    long maxBufferBytes,
+    LongSupplier clock,
+    Executor readers,
+    Runnable onBatchFull) {
+  /** Enough to go on accepting writes while a whole segment is committed. */
+  private static final long MAX_BUFFER_BYTES = 48L << 20;
+
+  /**
+   * Segments of 32 MiB, batches of 1 MiB and pages of about one block.
+   *
+   * @param clusterBytes raw capacity; buffered writes must fit into its reserve once it is full
+   */
+  public static VolumeConfig standard(
+      World world, long clusterBytes, LongSupplier memoryBytes, Runnable onBatchFull) {
+    return new VolumeConfig(
+        8192,
+        LogTail.MAX_BATCH_BLOCKS,
+        512,
+        1024,
+        memoryBytes,
+        Math.min(MAX_BUFFER_BYTES, clusterBytes / 512),
+        world::nanoTime,
+        task -> world.startLight("volume-read", task),
+        onBatchFull);
+  }
+
+  long bufferBytes() {
+    return Math.max(
+        (long) batchBlocks * BLOCK_BYTES, Math.min(memoryBytes.getAsLong() / 2, maxBufferBytes));
+  }
+
+  long mapBytes() {
+    long total = memoryBytes.getAsLong();
+    return Math.max(total - bufferBytes(), total / 2);
+  }
+}

@@ -1,0 +1,86 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.map.Extent;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/** Reads byte ranges of a volume, fetching the extents of a fragmented range in parallel. */
+final class VolumeReader {
+  private static final int MAX_PARALLEL_READS = 16;
+  private static final byte[] ZEROS = new byte[64 << 10];
+
+  private final VolumeState state;
+
+  private record Fragment(long volumeOffset, long logOffset, ByteBuffer target) {}
+
+  VolumeReader(VolumeState state) {
+    this.state = state;
+  }
+
+  /** Fills {@code target} without moving its position. */
+  void read(long offset, ByteBuffer target) throws AshlarException {
+    List<Fragment> fragments = new ArrayList<>();
+    for (int done = 0; done < target.remaining(); ) {
+      long at = offset + done;
+      int skipped = (int) (at % BLOCK_BYTES);
+      int remaining = target.remaining() - done;
+      Extent extent = state.lookup(at / BLOCK_BYTES, Blocks.covering(skipped + remaining));
+      int length = Math.min(remaining, extent.count() * BLOCK_BYTES - skipped);
+      ByteBuffer part = target.slice(target.position() + done, length);
+      if (extent.isMapped()) {
+        fragments.add(new Fragment(at, extent.position() * BLOCK_BYTES + skipped, part));
+      } else {
+        while (part.hasRemaining()) {
+          part.put(ZEROS, 0, Math.min(ZEROS.length, part.remaining()));
+        }
+      }
+      done += length;
+    }
+    fetchAll(fragments);
+  }
+
+  private void fetchAll(List<Fragment> fragments) throws AshlarException {
+    AtomicInteger next = new AtomicInteger();
+    AtomicReference<@Nullable AshlarException> failure = new AtomicReference<>();
+    Runnable worker =
+        () -> {
+          try {
+            for (int i = next.getAndIncrement(); i < fragments.size(); i = next.getAndIncrement()) {
+              fetch(fragments.get(i));
+            }
+          } catch (AshlarException e) {
+            failure.set(e);
+            next.set(fragments.size());
+          }
+        };
+    var helpers =
+        new CompletableFuture<?>[Math.clamp(fragments.size() - 1L, 0, MAX_PARALLEL_READS - 1)];
+    Arrays.setAll(helpers, _ -> CompletableFuture.runAsync(worker, state.config.readers()));
+    try {
+      worker.run();
+    } finally {
+      // Every read has its own deadline, and none may write to the target after this call returns.
+      CompletableFuture.allOf(helpers).join();
+    }
+    AshlarException failed = failure.get();
+    if (failed != null) {
+      throw failed;
+    }
+  }
+
+  private void fetch(Fragment fragment) throws AshlarException {
+    if (!state.locked(() -> state.readLog(fragment.logOffset, fragment.target.duplicate()))) {
+      read(fragment.volumeOffset, fragment.target);
+    }
+  }
+}

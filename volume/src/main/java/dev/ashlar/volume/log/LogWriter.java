@@ -1,0 +1,209 @@
+package dev.ashlar.volume.log;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves batches from the {@link LogTail} to the file, on the threads of its callers. Callers that
+ * arrive during a commit share the next one.
+ *
+ * <p>A batch stays in memory until it is durable, so no failure loses an acknowledged write. A
+ * commit never spans segments; the file's chunks therefore do not either, and punching a segment
+ * frees whole chunks.
+ *
+ * <p>When the cluster is full, the writer switches to the reserve for what has been accepted and
+ * for trimming and cleaning, and {@link #requireSpace} refuses new data.
+ */
+public final class LogWriter {
+  private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
+
+  private final LogFile file;
+  private final LogTail tail;
+  private final SegmentTable segments;
+  private final Lock tailLock;
+  private final LongSupplier bufferLimit;
+  private final LongSupplier clock;
+
+  /** Taken before {@code tailLock}. Fair, so that streaming does not starve a flush. */
+  private final ReentrantLock ioLock = new ReentrantLock(true);
+
+  private long written;
+  private long lastRefusalNs;
+  private volatile long durable;
+  private volatile @Nullable AshlarException noSpace;
+
+  public LogWriter(
+      LogFile file,
+      LogTail tail,
+      SegmentTable segments,
+      Lock tailLock,
+      LongSupplier bufferLimit,
+      LongSupplier clock) {
+    this.file = file;
+    this.tail = tail;
+    this.segments = segments;
+    this.tailLock = tailLock;
+    this.bufferLimit = bufferLimit;
+    this.clock = clock;
+    written = file.size() / BLOCK_BYTES;
+    durable = written;
+  }
+
+  /** Makes everything durable that was appended before the call. */
+  public void flush() throws AshlarException {
+    long target = locked(tail::end);
+    if (durable >= target) {
+      return;
+    }
+    ioLock.lock();
+    try {
+      while (durable < target) {
+        commitSome();
+      }
+    } finally {
+      ioLock.unlock();
+    }
+  }
+
+  /** Commits until the tail is within its memory limit. */
+  public void makeRoom() throws AshlarException {
+    if (!overLimit()) {
+      return;
+    }
+    ioLock.lock();
+    try {
+      while (overLimit()) {
+        commitSome();
+      }
+    } finally {
+      ioLock.unlock();
+    }
+  }
+
+  /** Hands one sealed batch to the file ahead of a flush. Returns false if there was none. */
+  public boolean writeBehind() throws AshlarException {
+    ioLock.lock();
+    try {
+      Batch batch = nextBatch();
+      if (batch == null) {
+        return false;
+      }
+      if (needsOwnCommit(batch)) {
+        sync();
+      } else {
+        write(batch);
+      }
+      return true;
+    } catch (AshlarException e) {
+      rewind(e);
+      return true;
+    } finally {
+      ioLock.unlock();
+    }
+  }
+
+  public boolean isFull() {
+    return noSpace != null;
+  }
+
+  /** Fails with NO_SPACE while the cluster is full. An occasional empty batch tests for space. */
+  public void requireSpace() throws AshlarException {
+    if (noSpace == null) {
+      return;
+    }
+    ioLock.lock();
+    try {
+      if (noSpace != null && clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS) {
+        noSpace = null;
+        file.useReserve(false);
+        var _ = locked(() -> tail.batchWithRoom(0).start);
+        flush();
+      }
+      AshlarException refusal = noSpace;
+      if (refusal != null) {
+        throw new AshlarException(ErrorCode.NO_SPACE, refusal.getMessage(), refusal);
+      }
+    } finally {
+      ioLock.unlock();
+    }
+  }
+
+  private boolean overLimit() {
+    return locked(tail::bufferedBytes) > bufferLimit.getAsLong();
+  }
+
+  /** Commits the tail up to the next segment boundary. */
+  private void commitSome() throws AshlarException {
+    long end =
+        locked(() -> {
+          tail.seal();
+          return tail.end();
+        });
+    try {
+      for (Batch batch = nextBatch();
+          batch != null && batch.start < end && !needsOwnCommit(batch);
+          batch = nextBatch()) {
+        write(batch);
+      }
+      sync();
+    } catch (AshlarException e) {
+      rewind(e);
+    }
+  }
+
+  private boolean needsOwnCommit(Batch batch) {
+    return written > durable && segments.segmentOf(batch.start) != segments.segmentOf(written - 1);
+  }
+
+  private void write(Batch batch) throws AshlarException {
+    file.write(batch.start * BLOCK_BYTES, batch.bytes.slice(0, batch.bytes.position()));
+    for (long segment : batch.punches) {
+      file.punch(segment * BLOCK_BYTES, (long) segments.segmentBlocks() * BLOCK_BYTES);
+    }
+    written = batch.end();
+  }
+
+  private void sync() throws AshlarException {
+    file.sync();
+    durable =
+        locked(() -> {
+          tail.dropBefore(written, bufferLimit.getAsLong());
+          return written;
+        });
+  }
+
+  /** Starts over from the last commit. Returns only if the reserve is yet to be tried. */
+  private void rewind(AshlarException failure) throws AshlarException {
+    written = durable;
+    if (failure.code() != ErrorCode.NO_SPACE || noSpace != null) {
+      throw failure;
+    }
+    noSpace = failure;
+    lastRefusalNs = clock.getAsLong();
+    file.useReserve(true);
+  }
+
+  private @Nullable Batch nextBatch() {
+    tailLock.lock();
+    try {
+      return tail.sealedFrom(written);
+    } finally {
+      tailLock.unlock();
+    }
+  }
+
+  private long locked(LongSupplier action) {
+    tailLock.lock();
+    try {
+      return action.getAsLong();
+    } finally {
+      tailLock.unlock();
+    }
+  }
+}

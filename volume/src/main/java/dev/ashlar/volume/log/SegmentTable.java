@@ -1,0 +1,174 @@
+package dev.ashlar.volume.log;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Written and live blocks of each segment, in 16 bytes per segment. A segment is an aligned range
+ * of the log and is named by its first position. Not thread-safe.
+ */
+public final class SegmentTable {
+  /** A segment with more live data than this is not worth copying. */
+  private static final double MAX_VICTIM_UTILIZATION = 0.85;
+
+  /**
+   * Copying out of a segment that a snapshot shares costs space instead of freeing it. Nearly empty
+   * ones are copied regardless, or a volume that always has a recent snapshot would never be
+   * cleaned.
+   */
+  private static final double MAX_SHARED_VICTIM_UTILIZATION = 0.25;
+
+  /** Cleaning appends footers and a manifest itself. It would never end if it freed less. */
+  private static final int MIN_GAIN_BLOCKS = 8;
+
+  private final int segmentBlocks;
+  private long[] starts = new long[16];
+  private int[] written = new int[16];
+  private int[] live = new int[16];
+  private int count;
+  private long totalWritten;
+
+  /**
+   * The input of the cleaning policy, in blocks.
+   *
+   * @param garbage dead blocks in segments that still hold data and may be cleaned
+   * @param reclaimable blocks of dead segments, which the next checkpoint punches out
+   * @param victim the cheapest segment to clean, or -1
+   */
+  public record Usage(long live, long garbage, long reclaimable, long victim) {}
+
+  public SegmentTable(int segmentBlocks) {
+    this.segmentBlocks = segmentBlocks;
+  }
+
+  public int segmentBlocks() {
+    return segmentBlocks;
+  }
+
+  public long segmentOf(long position) {
+    return position - position % segmentBlocks;
+  }
+
+  private int indexOf(long position) {
+    return Arrays.binarySearch(starts, 0, count, segmentOf(position));
+  }
+
+  /** False once the segment has been removed. Positions are never reused. */
+  public boolean contains(long position) {
+    return indexOf(position) >= 0;
+  }
+
+  public boolean hasLiveBlocks(long position) {
+    int index = indexOf(position);
+    return index >= 0 && live[index] > 0;
+  }
+
+  /** The position after the last written block of a segment. */
+  public long end(long segment) {
+    return segment + written[indexOf(segment)];
+  }
+
+  public long totalWritten() {
+    return totalWritten;
+  }
+
+  /** Records that the log has been written up to and including {@code position}. */
+  public void extendThrough(long position) {
+    long segment = segmentOf(position);
+    if (count == 0 || starts[count - 1] != segment) {
+      if (count == starts.length) {
+        starts = Arrays.copyOf(starts, count * 2);
+        written = Arrays.copyOf(written, count * 2);
+        live = Arrays.copyOf(live, count * 2);
+      }
+      starts[count] = segment;
+      written[count] = 0;
+      live[count++] = 0;
+    }
+    int blocks = (int) (position + 1 - segment);
+    totalWritten += blocks - written[count - 1];
+    written[count - 1] = blocks;
+  }
+
+  /** Adds live blocks to the segment of {@code position}, or subtracts them. */
+  public void adjustLive(long position, int blocks) {
+    live[indexOf(position)] += blocks;
+  }
+
+  /** Removes and returns the segments without live blocks, except the last one. */
+  public List<Long> removeDead() {
+    List<Long> removed = new ArrayList<>();
+    int kept = 0;
+    for (int i = 0; i < count; i++) {
+      if (live[i] == 0 && i < count - 1) {
+        removed.add(starts[i]);
+        totalWritten -= written[i];
+      } else {
+        starts[kept] = starts[i];
+        written[kept] = written[i];
+        live[kept++] = live[i];
+      }
+    }
+    count = kept;
+    return removed;
+  }
+
+  /**
+   * Sums up the table.
+   *
+   * @param sharedEnd segments that start before this position are shared with a snapshot
+   * @param excluded segments that must not be cleaned
+   * @param maxVictimLive the most blocks that there is space to copy
+   */
+  public Usage usage(long sharedEnd, Set<Long> excluded, long maxVictimLive) {
+    long totalLive = 0;
+    long garbage = 0;
+    long reclaimable = 0;
+    long victim = -1;
+    double lowest = MAX_VICTIM_UTILIZATION;
+    for (int i = 0; i < count; i++) {
+      totalLive += live[i];
+      double utilization = (double) live[i] / written[i];
+      if (live[i] == 0 && i < count - 1) {
+        reclaimable += written[i];
+      } else if ((starts[i] >= sharedEnd || utilization < MAX_SHARED_VICTIM_UTILIZATION)
+          && !excluded.contains(starts[i])) {
+        garbage += written[i] - live[i];
+        boolean gains = written[i] - live[i] > MIN_GAIN_BLOCKS + encodedBlocks();
+        if (gains && utilization < lowest && live[i] <= maxVictimLive) {
+          lowest = utilization;
+          victim = starts[i];
+        }
+      }
+    }
+    return new Usage(totalLive, garbage, reclaimable, victim);
+  }
+
+  /** An estimate of the encoded size. */
+  public int encodedBlocks() {
+    return 1 + count / (BLOCK_BYTES / 6);
+  }
+
+  public void encode(NumberList out) {
+    out.add(count);
+    for (int i = 0; i < count; i++) {
+      out.add((starts[i] - (i == 0 ? 0 : starts[i - 1])) / segmentBlocks);
+      out.add(written[i]);
+      out.add(live[i]);
+    }
+  }
+
+  /** Fills an empty table. */
+  public void restore(NumberList in) {
+    long segment = 0;
+    for (int remaining = in.nextInt(); remaining > 0; remaining--) {
+      segment += in.next() * segmentBlocks;
+      extendThrough(segment + in.next() - 1);
+      adjustLive(segment, in.nextInt());
+    }
+  }
+}

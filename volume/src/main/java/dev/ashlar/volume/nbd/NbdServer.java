@@ -1,0 +1,192 @@
+package dev.ashlar.volume.nbd;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.ProtocolException;
+import java.net.SocketAddress;
+import java.net.StandardProtocolFamily;
+import java.net.StandardSocketOptions;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import jdk.net.ExtendedSocketOptions;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Accepts NBD connections on a TCP or Unix socket and serves each on its own thread. */
+public final class NbdServer implements AutoCloseable {
+  /** A client that stops within a message for this long is disconnected. Idle ones never are. */
+  public static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
+
+  private static final Logger LOG = LoggerFactory.getLogger(NbdServer.class);
+  private static final int MAX_CONNECTIONS = 1024;
+  private static final int KEEPALIVE_SECONDS = 10;
+  private static final int UNIX_SEND_BUFFER_BYTES = 2 << 20;
+  private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
+  private static final int FILE_TYPE_MASK = 0170000;
+  private static final int FILE_TYPE_SOCKET = 0140000;
+
+  private final ServerSocketChannel listener;
+  private final SocketAddress address;
+  private final Exports exports;
+  private final BufferPool buffers = new BufferPool();
+  private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
+  private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+  private final CountDownLatch stopping = new CountDownLatch(1);
+
+  private NbdServer(ServerSocketChannel listener, Exports exports) throws IOException {
+    this.listener = listener;
+    this.exports = exports;
+    address = listener.getLocalAddress();
+  }
+
+  public static NbdServer start(SocketAddress address, Exports exports, Duration stallTimeout)
+      throws IOException {
+    ServerSocketChannel listener;
+    if (address instanceof UnixDomainSocketAddress unix) {
+      removeStaleSocket(unix);
+      listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+    } else {
+      listener = ServerSocketChannel.open();
+    }
+    try {
+      NbdServer server = new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports);
+      server.threads.execute(server::acceptConnections);
+      server.threads.execute(() -> server.disconnectStalled(stallTimeout));
+      return server;
+    } catch (IOException | RuntimeException e) {
+      listener.close();
+      throw e;
+    }
+  }
+
+  /** Removes the socket that a killed gateway left behind, but no live socket and no other file. */
+  private static void removeStaleSocket(UnixDomainSocketAddress address) throws IOException {
+    Path path = address.getPath();
+    if (Files.exists(path)
+        && ((int) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS) & FILE_TYPE_MASK)
+            == FILE_TYPE_SOCKET) {
+      try {
+        SocketChannel.open(address).close();
+      } catch (ConnectException e) {
+        Files.delete(path);
+      }
+    }
+  }
+
+  public SocketAddress address() {
+    return address;
+  }
+
+  private void acceptConnections() {
+    while (listener.isOpen()) {
+      try {
+        admit(listener.accept());
+      } catch (IOException e) {
+        if (!awaitStop(ACCEPT_RETRY)) {
+          LOG.warn("Cannot accept a connection: {}", e.getMessage());
+        }
+      }
+    }
+  }
+
+  private synchronized void admit(SocketChannel channel) throws IOException {
+    if (threads.isShutdown()) {
+      channel.close();
+    } else if (connections.size() >= MAX_CONNECTIONS) {
+      channel.close();
+      throw new IOException("the limit of " + MAX_CONNECTIONS + " connections is reached");
+    } else {
+      Wire wire = new Wire(channel);
+      connections.add(wire);
+      threads.execute(() -> serve(channel, wire));
+    }
+  }
+
+  /** The export is released first, so a client that waits for the close finds it detached. */
+  private void serve(SocketChannel channel, Wire wire) {
+    try (wire;
+        Handshake handshake = new Handshake(wire, exports)) {
+      configure(channel);
+      Optional<Handshake.Session> session = handshake.negotiate();
+      if (session.isPresent()) {
+        new Transmission(wire, session.get(), buffers).serve();
+      }
+    } catch (ProtocolException e) {
+      LOG.warn("Disconnected a client that violated the NBD protocol: {}", e.getMessage());
+    } catch (IOException e) {
+      LOG.debug("A connection ended: {}", e.getMessage());
+    } finally {
+      connections.remove(wire);
+    }
+  }
+
+  private void configure(SocketChannel channel) throws IOException {
+    if (address instanceof UnixDomainSocketAddress) {
+      channel.setOption(StandardSocketOptions.SO_SNDBUF, UNIX_SEND_BUFFER_BYTES);
+      return;
+    }
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    // Without keep-alive, a client that lost power would keep its volume attached forever.
+    channel.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
+    channel.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE_SECONDS);
+    channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_SECONDS);
+  }
+
+  private void disconnectStalled(Duration timeout) {
+    while (!awaitStop(timeout.dividedBy(4))) {
+      for (Wire wire : connections) {
+        if (wire.isStalled(timeout)) {
+          LOG.warn("Disconnecting a client that has stalled for {} s", timeout.toSeconds());
+          wire.close();
+        }
+      }
+    }
+  }
+
+  private boolean awaitStop(Duration timeout) {
+    try {
+      return stopping.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return true;
+    }
+  }
+
+  /** Disconnects all clients and waits until their exports are released. */
+  @Override
+  public void close() throws IOException {
+    stopping.countDown();
+    listener.close();
+    synchronized (this) {
+      threads.shutdown();
+    }
+    connections.forEach(Wire::close);
+    if (address instanceof UnixDomainSocketAddress unix) {
+      Files.deleteIfExists(unix.getPath());
+    }
+    try {
+      if (!threads.awaitTermination(STOP_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+        throw new IOException(
+            "The cluster did not answer within "
+                + STOP_TIMEOUT.toSeconds()
+                + " s; writes that were not flushed may be lost");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted while detaching volumes", e);
+    }
+  }
+}

@@ -1,0 +1,131 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.LogFile;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** A log file in memory that can fail, fill up and crash. */
+public final class MemoryLog implements LogFile {
+  /** Runs inside each operation, to throw or to interleave other work. */
+  public interface Hook {
+    void run(String operation) throws AshlarException;
+  }
+
+  public volatile Hook hook = _ -> {};
+  public volatile long capacityBlocks = Integer.MAX_VALUE;
+  long reserveBlocks = 64;
+  long blocksWritten;
+  int syncs;
+
+  private final TreeMap<Long, byte[]> blocks = new TreeMap<>();
+  private final List<Runnable> pending = new ArrayList<>();
+  private int pendingBlocks;
+  private boolean reserveAllowed;
+
+  /** A small geometry that reaches deep trees, eviction and cleaning within a few operations. */
+  public static VolumeConfig tinyConfig(long memoryBytes) {
+    AtomicLong clock = new AtomicLong();
+    return new VolumeConfig(
+        64,
+        12,
+        16,
+        20,
+        () -> memoryBytes,
+        24 * BLOCK_BYTES,
+        () -> clock.addAndGet(1_000_000_000),
+        Runnable::run,
+        () -> {});
+  }
+
+  /** The committed content: what a snapshot contains, and what survives a crash. */
+  public synchronized MemoryLog committed() {
+    MemoryLog copy = new MemoryLog();
+    copy.blocks.putAll(blocks);
+    return copy;
+  }
+
+  synchronized int allocatedBlocks() {
+    return blocks.size();
+  }
+
+  @Override
+  public synchronized long size() {
+    return blocks.isEmpty() ? 0 : (blocks.lastKey() + 1) * BLOCK_BYTES;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    hook.run("read");
+    synchronized (this) {
+      assertTrue(offset + target.remaining() <= size(), "read of uncommitted bytes");
+      for (long at = offset; target.hasRemaining(); ) {
+        byte[] block = blocks.get(at / BLOCK_BYTES);
+        int skipped = (int) (at % BLOCK_BYTES);
+        int length = Math.min(target.remaining(), BLOCK_BYTES - skipped);
+        target.put(block == null ? new byte[BLOCK_BYTES] : block, skipped, length);
+        at += length;
+      }
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    mayFail("write");
+    for (long at = offset; source.hasRemaining(); at += BLOCK_BYTES) {
+      long position = at / BLOCK_BYTES;
+      byte[] block = new byte[BLOCK_BYTES];
+      source.get(block);
+      pending.add(() -> blocks.put(position, block));
+      pendingBlocks++;
+      blocksWritten++;
+    }
+  }
+
+  @Override
+  public void punch(long offset, long length) throws AshlarException {
+    mayFail("punch");
+    pending.add(() -> blocks.subMap(offset / BLOCK_BYTES, (offset + length) / BLOCK_BYTES).clear());
+  }
+
+  @Override
+  public void sync() throws AshlarException {
+    mayFail("sync");
+    synchronized (this) {
+      if (blocks.size() + pendingBlocks > capacityBlocks + (reserveAllowed ? reserveBlocks : 0)) {
+        dropPending();
+        throw new AshlarException(ErrorCode.NO_SPACE, "full");
+      }
+      pending.forEach(Runnable::run);
+      dropPending();
+      syncs++;
+    }
+    mayFail("synced");
+  }
+
+  @Override
+  public void useReserve(boolean allowed) {
+    reserveAllowed = allowed;
+  }
+
+  private void mayFail(String operation) throws AshlarException {
+    try {
+      hook.run(operation);
+    } catch (AshlarException e) {
+      dropPending();
+      throw e;
+    }
+  }
+
+  private void dropPending() {
+    pending.clear();
+    pendingBlocks = 0;
+  }
+}
