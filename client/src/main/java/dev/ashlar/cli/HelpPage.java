@@ -31,7 +31,7 @@ final class HelpPage {
     for (Option o : options) {
       row(out, left(o), o.getDescription() == null ? "" : o.getDescription());
     }
-    row(out, "      --help", "this page");
+    row(out, "      --help", "show this help");
     out.println();
     out.println(command.examples().size() == 1 ? "Example:" : "Examples:");
     command.examples().forEach(e -> out.println("  " + e));

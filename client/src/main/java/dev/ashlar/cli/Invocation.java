@@ -19,10 +19,10 @@ public record Invocation(CommandLine line, Terminal terminal) {
   public List<String> operands(int least, int most, String what) throws UsageException {
     int n = operands().size();
     if (n < least) {
-      throw new UsageException("Missing operand: give " + what);
+      throw new UsageException("Missing operand: expected " + what);
     }
     if (n > most) {
-      throw new UsageException("Too many operands: give " + what);
+      throw new UsageException("Too many operands: expected " + what);
     }
     return operands();
   }

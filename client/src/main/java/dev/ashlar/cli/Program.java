@@ -1,5 +1,6 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.cli.posix.Utf8;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -72,7 +73,7 @@ public final class Program {
       }
       reason = ": " + explain(e);
     }
-    terminal.err().println("ashlar: " + sentence("The output is not complete" + reason));
+    terminal.err().println("ashlar: " + sentence("The output is incomplete" + reason));
     return code == ExitCode.GOOD ? ExitCode.FAILED : code;
   }
 
@@ -84,7 +85,7 @@ public final class Program {
     String word = arguments.removeFirst();
     Optional<CliCommand> command = find(word);
     if (command.isEmpty()) {
-      return usage(NAME, "There is no command '" + word + "'" + similar(word), NAME + " help");
+      return usage(NAME, "Unknown command '" + word + "'" + similar(word), NAME + " help");
     }
     arguments.addAll(0, leading);
     return run(command.get(), arguments);
@@ -124,7 +125,7 @@ public final class Program {
     if (command.isEmpty()) {
       return usage(
           NAME,
-          "There is no command '" + words.getFirst() + "'" + similar(words.getFirst()),
+          "Unknown command '" + words.getFirst() + "'" + similar(words.getFirst()),
           NAME + " help");
     }
     HelpPage.print(command.get(), terminal.out());
@@ -149,10 +150,7 @@ public final class Program {
   }
 
   private void overview(PrintStream out) {
-    out.println(
-        "Ashlar "
-            + version
-            + ": a store for files, erasure coded over many servers, that makes itself whole again.");
+    out.println("Ashlar " + version + ": self-healing, erasure-coded file and block storage.");
     out.println();
     out.println("Usage: " + NAME + " COMMAND [OPTION]... [OPERAND]...");
     for (Section section : sections) {
@@ -164,11 +162,11 @@ public final class Program {
     }
     out.println();
     out.println(
-        "Clients find the cluster by --cluster HOST:PORT,..., else the variable ASHLAR_CLUSTER, else at 127.0.0.1:7420.");
+        "Set the cluster address with --cluster HOST:PORT,... or ASHLAR_CLUSTER (default 127.0.0.1:7420).");
     out.println(
         "'"
             + NAME
-            + " COMMAND --help' explains a command, with an example. See it work: '"
+            + " COMMAND --help' shows options and examples. For a quick tour, run '"
             + NAME
             + " demo'.");
   }
@@ -181,10 +179,15 @@ public final class Program {
         HelpPage.print(command, terminal.out());
         return ExitCode.GOOD;
       }
+      for (String argument : arguments) {
+        if (!Utf8.isValidArgument(argument)) {
+          throw new UsageException("The argument " + argument + " is not UTF-8");
+        }
+      }
       return command.run(new Invocation(parse(command, arguments), terminal));
     } catch (UsageException e) {
       return usage(label, e.getMessage(), hint);
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException | OutOfMemoryError e) {
       return failed(label, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -213,12 +216,12 @@ public final class Program {
       Set<String> seen = new HashSet<>();
       for (Option o : line.getOptions()) {
         if (o.hasArg() && !o.hasArgs() && !seen.add(o.getKey())) {
-          throw new UsageException("Option " + HelpPage.flag(o) + " stands there twice");
+          throw new UsageException(HelpPage.flag(o) + " was given twice");
         }
       }
       return line;
     } catch (UnrecognizedOptionException e) {
-      throw new UsageException("There is no option " + e.getOption(), e);
+      throw new UsageException("Unknown option " + e.getOption(), e);
     } catch (MissingArgumentException e) {
       throw new UsageException("Option " + HelpPage.flag(e.getOption()) + " needs a value", e);
     } catch (ParseException e) {
@@ -267,9 +270,9 @@ public final class Program {
               + ": "
               + (f.getReason() == null ? f.getClass().getSimpleName() : f.getReason());
       case OutOfMemoryError o ->
-          "Out of memory (" + message + "): ASHLAR_JAVA_OPTS=-Xmx2g gives the program more";
+          "Out of memory (" + message + "): raise the limit with ASHLAR_JAVA_OPTS=-Xmx2g";
       case IOException i -> message == null ? i.getClass().getSimpleName() : message;
-      default -> "This is a bug: " + e + " (ASHLAR_DEBUG=1 shows where)";
+      default -> "This is a bug: " + e + " (set ASHLAR_DEBUG=1 for a stack trace)";
     };
   }
 }

@@ -1,6 +1,8 @@
 package dev.ashlar.cli;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
@@ -17,6 +19,7 @@ public final class Progress implements AutoCloseable {
   private static final long REPAINT_MS = 200;
   private static final long FIRST_PAINT_MS = 500;
   private static final int BAR = 24;
+  private static final int MIN_BAR = 8;
 
   private final String verb;
   private final Terminal terminal;
@@ -77,10 +80,15 @@ public final class Progress implements AutoCloseable {
     lock.lock();
     try {
       erase();
-      terminal.err().println(line);
+      terminal.err().println(Terminal.harmless(line));
     } finally {
       lock.unlock();
     }
+  }
+
+  /** Reports a problem that does not fail the command. */
+  public void warn(String message) {
+    say("ashlar " + verb + ": warning: " + message);
   }
 
   private void paintUntilClosed() {
@@ -101,6 +109,7 @@ public final class Progress implements AutoCloseable {
   }
 
   private void paint() {
+    int maxWidth = maxWidth();
     String text =
         line(
             verb,
@@ -108,48 +117,62 @@ public final class Progress implements AutoCloseable {
             totalFiles.get(),
             doneBytes.get(),
             totalBytes.get(),
-            clockNs.getAsLong() - startNs);
-    int blank = Math.max(0, width - text.length());
+            clockNs.getAsLong() - startNs,
+            maxWidth);
+    int blank = Math.max(0, Math.min(width, maxWidth) - text.length());
     terminal.err().print("\r" + text + " ".repeat(blank));
     terminal.err().flush();
     width = text.length();
   }
 
-  /** What one repaint shows. */
+  /** Leaves the last column free: some terminals wrap as soon as it is written. */
+  private int maxWidth() {
+    return terminal.columns() - 1;
+  }
+
+  /**
+   * The progress line. To fit {@code maxWidth}, the bar shrinks and disappears first; then fields
+   * are dropped from the right.
+   */
   static String line(
-      String verb, long files, long allFiles, long bytes, long allBytes, long elapsedNs) {
-    StringBuilder s = new StringBuilder(verb).append(' ');
+      String verb,
+      long files,
+      long allFiles,
+      long bytes,
+      long allBytes,
+      long elapsedNs,
+      int maxWidth) {
+    double share = allBytes > 0 ? Math.clamp((double) bytes / allBytes, 0, 1) : 0;
+    List<String> fields = new ArrayList<>();
     if (allBytes > 0) {
-      double share = Math.min(1.0, (double) bytes / allBytes);
-      int full = (int) (share * BAR);
-      s.append('[')
-          .repeat('#', full)
-          .repeat('.', BAR - full)
-          .append("] ")
-          .append((int) (share * 100))
-          .append("%  ");
+      fields.add((int) (share * 100) + "%");
     }
     if (allFiles > 1) {
-      s.append(files).append(" of ").append(allFiles).append(" files  ");
+      fields.add(files + " of " + allFiles + " files");
     }
-    s.append(Sizes.human(bytes));
-    if (allBytes > 0) {
-      s.append(" of ").append(Sizes.human(allBytes));
-    }
-    s.append("  ").append(Sizes.rate(bytes, elapsedNs));
+    fields.add(Sizes.human(bytes) + (allBytes > 0 ? " of " + Sizes.human(allBytes) : ""));
+    fields.add(Sizes.rate(bytes, elapsedNs));
     if (bytes > 0 && allBytes > bytes) {
-      s.append("  ")
-          .append(
-              Durations.human(
-                  Duration.ofNanos((long) ((double) elapsedNs / bytes * (allBytes - bytes)))))
-          .append(" left");
+      long remainingNs = (long) ((double) elapsedNs / bytes * (allBytes - bytes));
+      fields.add(Durations.human(Duration.ofNanos(remainingNs)) + " left");
     }
-    return s.toString();
+    String prefix = verb + " ";
+    String text = String.join("  ", fields);
+    int bar = Math.min(BAR, maxWidth - prefix.length() - "[] ".length() - text.length());
+    if (allBytes > 0 && bar >= MIN_BAR) {
+      int full = (int) (share * bar);
+      prefix += "[" + "#".repeat(full) + ".".repeat(bar - full) + "] ";
+    }
+    while (fields.size() > 1 && prefix.length() + text.length() > maxWidth) {
+      fields.removeLast();
+      text = String.join("  ", fields);
+    }
+    return (prefix + text).substring(0, Math.min(prefix.length() + text.length(), maxWidth));
   }
 
   private void erase() {
     if (width > 0) {
-      terminal.err().print("\r" + " ".repeat(width) + "\r");
+      terminal.err().print("\r" + " ".repeat(Math.min(width, maxWidth())) + "\r");
       width = 0;
     }
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.cli.posix.Libc;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
@@ -9,6 +10,7 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.channels.WritableByteChannel;
 import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +31,8 @@ public record Terminal(
     boolean errIsTerminal,
     Map<String, String> environment) {
   private static final int BUFFER_BYTES = 64 << 10;
+  private static final int STANDARD_ERROR = 2;
+  private static final int DEFAULT_COLUMNS = 80;
 
   /**
    * That of this process.
@@ -67,23 +71,58 @@ public record Terminal(
     return value == null || value.isEmpty() ? null : value;
   }
 
-  /**
-   * Text that came from elsewhere, such as a file's name, made harmless for a terminal: control
-   * characters become '?'. Unchanged in a pipe.
-   */
+  /** The current width of standard error: the terminal's own, else $COLUMNS, else 80. */
+  public int columns() {
+    int columns = Libc.terminalColumns(Integer.getInteger("ashlar.stderr", STANDARD_ERROR));
+    if (columns > 0) {
+      return columns;
+    }
+    String given = variable("COLUMNS");
+    return given != null && given.matches("[1-9][0-9]{0,3}")
+        ? Integer.parseInt(given)
+        : DEFAULT_COLUMNS;
+  }
+
+  /** Untrusted text, such as a file name: escaped on a terminal, unchanged in a pipe. */
   public String printable(String text) {
     return outIsTerminal ? harmless(text) : text;
   }
 
-  /** As {@link #printable}, always. */
+  /**
+   * Replaces characters that can move the cursor or reorder a line with four-digit Unicode escapes
+   * in JSON syntax.
+   */
   public static String harmless(String text) {
-    StringBuilder clean = null;
-    for (int i = 0; i < text.length(); i++) {
-      if (Character.isISOControl(text.charAt(i))) {
-        clean = clean == null ? new StringBuilder(text) : clean;
-        clean.setCharAt(i, '?');
+    StringBuilder escaped = new StringBuilder(text.length());
+    for (int i = 0; i < text.length(); ) {
+      int c = text.codePointAt(i);
+      i += Character.charCount(c);
+      if (needsEscape(c)) {
+        escaped.append("\\u").append(HexFormat.of().toHexDigits((char) c));
+      } else {
+        escaped.appendCodePoint(c);
       }
     }
-    return clean == null ? text : clean.toString();
+    return escaped.toString();
+  }
+
+  private static boolean needsEscape(int c) {
+    return switch (Character.getType(c)) {
+      case Character.CONTROL,
+          Character.SURROGATE,
+          Character.LINE_SEPARATOR,
+          Character.PARAGRAPH_SEPARATOR ->
+          true;
+      default -> isBidiControl(c);
+    };
+  }
+
+  /** Unicode's Bidi_Control property: marks, embeddings, overrides and isolates. */
+  private static boolean isBidiControl(int c) {
+    return c == 0x061c
+        || c == 0x200e
+        || c == 0x200f
+        || (c >= 0x202a && c <= 0x202e)
+        || (c >= 0x2066 && c <= 0x2069);
   }
 }

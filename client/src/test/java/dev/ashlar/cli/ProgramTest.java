@@ -132,7 +132,7 @@ class ProgramTest {
           throw new AshlarException(ErrorCode.NOT_FOUND, "There is no /x\u001b[2J\nhere");
         };
     assertEquals(ExitCode.FAILED, run(body, "probe"));
-    assertEquals("ashlar probe: There is no /x?[2J?here.\n", terminal.err());
+    assertEquals("ashlar probe: There is no /x\\u001b[2J\\u000ahere.\n", terminal.err());
   }
 
   private static int print(TestTerminal to, int code) {
