@@ -1,156 +1,147 @@
 package dev.ashlar.cli;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.PrettyPrinter;
+import com.fasterxml.jackson.core.StreamWriteFeature;
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
+import com.fasterxml.jackson.core.util.DefaultIndenter;
+import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
+import com.fasterxml.jackson.core.util.Separators;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.OutputStreamWriter;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
 import java.lang.reflect.Array;
 import java.lang.reflect.RecordComponent;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes values as JSON: records and maps as objects in the order of their fields, arrays and
- * iterables as arrays, numbers, booleans, text, null.
+ * Writes records, maps, iterables, arrays and scalars as JSON. It uses Jackson's streaming
+ * generator only, which keeps the start-up cost of data binding out of short commands.
  */
 public final class Json {
-  private final StringBuilder out = new StringBuilder();
-  private final int step;
+  private static final JsonFactory FACTORY =
+      JsonFactory.builder()
+          .disable(JsonWriteFeature.WRITE_HEX_UPPER_CASE)
+          .disable(StreamWriteFeature.AUTO_CLOSE_TARGET)
+          .build();
+  private static final Separators SEPARATORS =
+      Separators.createDefaultInstance()
+          .withObjectFieldValueSpacing(Separators.Spacing.AFTER)
+          .withObjectEmptySeparator("")
+          .withArrayEmptySeparator("");
 
-  private Json(int step) {
-    this.step = step;
-  }
+  private Json() {}
 
   /** On one line. */
   public static String compact(@Nullable Object value) {
-    return new Json(0).value(value, 0).toString();
+    return render(value, null);
   }
 
-  /** On many lines, indented by two. */
+  /** On many lines, indented by two. Java arrays stay on one line. */
   public static String pretty(@Nullable Object value) {
-    return new Json(2).value(value, 0).toString();
+    return render(value, indented());
   }
 
-  private StringBuilder value(@Nullable Object v, int depth) {
-    switch (v) {
-      case null -> out.append("null");
-      case Number n -> number(n);
-      case Boolean b -> out.append(b);
-      case CharSequence s -> text(s);
-      case Enum<?> e -> text(e.name());
-      case Record r -> record(r, depth);
-      case Map<?, ?> m -> map(m, depth);
-      case Iterable<?> i -> iterable(i, depth);
-      default -> array(v, depth);
+  /** Streams a JSON array of any length, one element per line. Does not own the stream. */
+  public static final class ArrayWriter implements Closeable {
+    private final JsonGenerator out;
+
+    public ArrayWriter(OutputStream target) throws IOException {
+      out = FACTORY.createGenerator(new OutputStreamWriter(target, UTF_8));
+      out.setPrettyPrinter(indented()).writeStartArray();
     }
-    return out;
-  }
 
-  private void number(Number n) {
-    if (n instanceof Double d && !Double.isFinite(d)) {
-      out.append("null");
-    } else {
-      out.append(n);
+    public void add(Object element) throws IOException {
+      out.writeRawValue(compact(element));
+    }
+
+    @Override
+    public void close() throws IOException {
+      out.writeEndArray();
+      out.writeRaw('\n');
+      out.close();
     }
   }
 
-  private void record(Record r, int depth) {
-    out.append('{');
-    String comma = "";
-    for (RecordComponent c : r.getClass().getRecordComponents()) {
-      out.append(comma);
-      comma = ",";
-      field(c.getName(), component(r, c), depth + 1);
-    }
-    end('}', !comma.isEmpty(), depth);
+  private static PrettyPrinter indented() {
+    DefaultIndenter lines = new DefaultIndenter("  ", "\n");
+    return new DefaultPrettyPrinter(SEPARATORS).withObjectIndenter(lines).withArrayIndenter(lines);
   }
 
-  private static @Nullable Object component(Record r, RecordComponent c) {
-    try {
-      c.getAccessor().setAccessible(true);
-      return c.getAccessor().invoke(r);
-    } catch (ReflectiveOperationException e) {
-      throw new IllegalStateException("A record's component can always be read: " + c, e);
-    }
+  private static PrettyPrinter inline() {
+    return new DefaultPrettyPrinter(SEPARATORS.withArrayValueSpacing(Separators.Spacing.AFTER))
+        .withArrayIndenter(DefaultPrettyPrinter.NopIndenter.instance);
   }
 
-  private void map(Map<?, ?> m, int depth) {
-    out.append('{');
-    String comma = "";
-    for (Map.Entry<?, ?> e : m.entrySet()) {
-      out.append(comma);
-      comma = ",";
-      field(String.valueOf(e.getKey()), e.getValue(), depth + 1);
+  private static String render(@Nullable Object value, @Nullable PrettyPrinter layout) {
+    StringWriter text = new StringWriter();
+    try (JsonGenerator out = FACTORY.createGenerator(text)) {
+      write(out.setPrettyPrinter(layout), value);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    end('}', !comma.isEmpty(), depth);
+    // JSON allows raw C1 and bidirectional controls in strings, but terminals act on them.
+    return text.toString().lines().map(Terminal::harmless).collect(Collectors.joining("\n"));
   }
 
-  private void field(String name, @Nullable Object v, int depth) {
-    line(depth);
-    text(name);
-    out.append(step == 0 ? ":" : ": ");
-    value(v, depth);
-  }
-
-  private void iterable(Iterable<?> values, int depth) {
-    out.append('[');
-    String comma = "";
-    for (Object v : values) {
-      out.append(comma);
-      comma = ",";
-      line(depth + 1);
-      value(v, depth + 1);
-    }
-    end(']', !comma.isEmpty(), depth);
-  }
-
-  /** Arrays of numbers stay on one line. */
-  private void array(Object array, int depth) {
-    if (!array.getClass().isArray()) {
-      throw new IllegalArgumentException("No JSON for a " + array.getClass().getName());
-    }
-    out.append('[');
-    for (int i = 0; i < Array.getLength(array); i++) {
-      out.append(i == 0 ? "" : step == 0 ? "," : ", ");
-      value(Array.get(array, i), depth + 1);
-    }
-    out.append(']');
-  }
-
-  private void end(char bracket, boolean some, int depth) {
-    if (some) {
-      line(depth);
-    }
-    out.append(bracket);
-  }
-
-  private void line(int depth) {
-    if (step > 0) {
-      out.append('\n').repeat(' ', step * depth);
-    }
-  }
-
-  private void text(CharSequence s) {
-    out.append('"');
-    for (int i = 0; i < s.length(); i++) {
-      char c = s.charAt(i);
-      switch (c) {
-        case '"' -> out.append("\\\"");
-        case '\\' -> out.append("\\\\");
-        case '\n' -> out.append("\\n");
-        case '\t' -> out.append("\\t");
-        case '\r' -> out.append("\\r");
-        default -> {
-          if (c < 0x20 || c == 0x7f || Character.isSurrogate(c) && !paired(s, i)) {
-            out.append("\\u").append(String.format("%04x", (int) c));
-          } else {
-            out.append(c);
-          }
+  private static void write(JsonGenerator out, @Nullable Object value) throws IOException {
+    switch (value) {
+      case null -> out.writeNull();
+      case Number n when !Double.isFinite(n.doubleValue()) -> out.writeNull();
+      case Number n -> out.writeNumber(n.toString());
+      case Boolean b -> out.writeBoolean(b);
+      case CharSequence s -> out.writeString(s.toString());
+      case Enum<?> e -> out.writeString(e.name());
+      case Record r -> write(out, fields(r));
+      case Map<?, ?> map -> {
+        out.writeStartObject();
+        for (Map.Entry<?, ?> field : map.entrySet()) {
+          out.writeFieldName(String.valueOf(field.getKey()));
+          write(out, field.getValue());
         }
+        out.writeEndObject();
+      }
+      case Iterable<?> elements -> {
+        out.writeStartArray();
+        for (Object element : elements) {
+          write(out, element);
+        }
+        out.writeEndArray();
+      }
+      default ->
+          out.writeRawValue(
+              render(elements(value), out.getPrettyPrinter() == null ? null : inline()));
+    }
+  }
+
+  private static Map<String, @Nullable Object> fields(Record record) {
+    Map<String, @Nullable Object> fields = new LinkedHashMap<>();
+    for (RecordComponent component : record.getClass().getRecordComponents()) {
+      try {
+        component.getAccessor().setAccessible(true);
+        fields.put(component.getName(), component.getAccessor().invoke(record));
+      } catch (ReflectiveOperationException e) {
+        throw new IllegalStateException("Cannot read record component " + component, e);
       }
     }
-    out.append('"');
+    return fields;
   }
 
-  private static boolean paired(CharSequence s, int i) {
-    return Character.isHighSurrogate(s.charAt(i))
-        ? i + 1 < s.length() && Character.isLowSurrogate(s.charAt(i + 1))
-        : i > 0 && Character.isHighSurrogate(s.charAt(i - 1));
+  private static List<Object> elements(Object array) {
+    if (!array.getClass().isArray()) {
+      throw new IllegalArgumentException("Cannot write " + array.getClass().getName() + " as JSON");
+    }
+    return IntStream.range(0, Array.getLength(array)).mapToObj(i -> Array.get(array, i)).toList();
   }
 }

@@ -39,6 +39,17 @@ class JsonTest {
   }
 
   @Test
+  void escapesTerminalControls() {
+    assertEquals(
+        "\"\\u009b\\u202e\\u0085\"", Json.pretty("" + (char) 0x9b + (char) 0x202e + (char) 0x85));
+  }
+
+  @Test
+  void keepsNumberArraysOnOneLine() {
+    assertEquals("{\n  \"a\": [1, 2]\n}", Json.pretty(Map.of("a", new long[] {1, 2})));
+  }
+
+  @Test
   void indents() {
     assertEquals(
         "{\n  \"numbers\": [],\n  \"names\": [\n    \"a\"\n  ]\n}",
