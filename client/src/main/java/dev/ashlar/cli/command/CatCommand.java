@@ -23,7 +23,7 @@ public final class CatCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "write files to standard output, one after the other";
+    return "write files to standard output";
   }
 
   @Override

@@ -18,8 +18,10 @@ public final class ClientCommands {
                 new LsCommand(),
                 new StatCommand(),
                 new MkdirCommand(),
+                new CpCommand(),
                 new MvCommand(),
                 new RmCommand(),
+                new PolicyCommand(),
                 new DuCommand(),
                 new DfCommand())),
         new Program.Section(

@@ -3,21 +3,22 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** du: bytes in trees. */
 public final class DuCommand implements CliCommand {
@@ -28,24 +29,28 @@ public final class DuCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "sum the sizes of files in directories";
+    return "show the total size of directory trees";
   }
 
   @Override
   public String arguments() {
-    return "[-s] [-h] [REMOTE...]";
+    return "[-s] [-h] [--json] [REMOTE...]";
   }
 
   @Override
   public String details() {
-    return "Sizes are bytes of files, without redundancy ('df' shows what is used of the disks). A file with several names counts once.";
+    return """
+    Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
+    A file with several hard links counts once. Each clone counts in full.
+    """;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("s", "summarize", false, "only the sum of each operand")
-        .addOption("h", "human", false, "sizes as 1.5 MiB");
+        .addOption(JsonOutput.option())
+        .addOption("s", "summarize", false, "show only the total for each operand")
+        .addOption("h", "human", false, "show sizes with units, such as 1.5 MiB");
   }
 
   @Override
@@ -60,59 +65,87 @@ public final class DuCommand implements CliCommand {
       Opt.remote(path);
     }
     try (Connection connection = Connection.open(in)) {
-      Each each = new Each(in, name());
-      Sum sum = new Sum(connection.files(), in);
-      for (String path : paths) {
-        each.run(
-            path,
-            () -> {
-              Attr attr =
-                  connection.fs().resolve(Paths.normalize(path), Paths.meansDirectory(path)).attr();
-              sum.print(sum.of(attr, path), path);
-            });
-      }
-      return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+      return print(connection.files(), in, paths);
     }
   }
 
-  /** Adds up a tree; for one thread. */
-  private static final class Sum {
+  static int print(RemoteFiles files, Invocation in, List<String> paths) throws IOException {
+    Each each = new Each(in, "du");
+    try (Json.ArrayWriter json = JsonOutput.open(in)) {
+      Sum sum = new Sum(files, in, each.tasks(), json);
+      for (String path : paths) {
+        each.run(path, () -> sum.operand(path));
+      }
+    }
+    return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+  }
+
+  private record Usage(String path, long bytes, long files) {}
+
+  /** The running totals at the start of a directory. */
+  private record Start(long bytes, long files, long failures, boolean operand) {}
+
+  /** Adds up trees; for one thread. */
+  private static final class Sum implements TreeWalk.Visitor<Start> {
     private final RemoteFiles files;
     private final Invocation in;
-    private final Set<Long> seen = new HashSet<>();
+    private final Tasks tasks;
+    private final Json.@Nullable ArrayWriter json;
+    private final Set<Long> hardLinked = new HashSet<>();
+    private long bytes;
+    private long count;
 
-    Sum(RemoteFiles files, Invocation in) {
+    Sum(RemoteFiles files, Invocation in, Tasks tasks, Json.@Nullable ArrayWriter json) {
       this.files = files;
       this.in = in;
+      this.tasks = tasks;
+      this.json = json;
     }
 
-    long of(Attr attr, String path) {
-      if (!attr.isDirectory()) {
-        return attr.type() == FileType.FILE && (attr.links() < 2 || seen.add(attr.inode()))
-            ? attr.size()
-            : 0;
+    void operand(String path) throws IOException {
+      Attr attr = files.resolve(Paths.normalize(path), Paths.meansDirectory(path)).attr();
+      Start start = new Start(bytes, count, tasks.failures(), true);
+      TreeWalk.Node root = TreeWalk.Node.root(path, attr);
+      if (attr.isDirectory()) {
+        TreeWalk.walk(files::listPresent, tasks, root, start, this);
+      } else {
+        entry(root, start);
       }
-      long total = 0;
-      Iterator<MasterReply.Entry> entries = files.listPresent(attr.inode());
-      while (entries.hasNext()) {
-        MasterReply.Entry e = entries.next();
-        String child = Place.below(path, e.name());
-        long bytes = of(e.attr(), child);
-        total += bytes;
-        if (e.attr().isDirectory() && !in.has("s")) {
-          print(bytes, child);
-        }
-      }
-      return total;
+      print(path, start);
     }
 
-    void print(long bytes, String path) {
-      in.terminal()
-          .out()
-          .println(
-              (in.has("h") ? Sizes.human(bytes) : Long.toString(bytes))
-                  + "\t"
-                  + in.terminal().printable(path));
+    @Override
+    public Start enter(TreeWalk.Node directory, Start parent) {
+      return new Start(bytes, count, tasks.failures(), false);
+    }
+
+    @Override
+    public void entry(TreeWalk.Node entry, Start parent) {
+      Attr attr = entry.attr();
+      if (attr.type() == FileType.FILE && (attr.links() < 2 || hardLinked.add(attr.inode()))) {
+        bytes += attr.size();
+        count++;
+      }
+    }
+
+    @Override
+    public void leave(TreeWalk.Node directory, Start start) throws IOException {
+      if (!start.operand && !in.has("s")) {
+        print(directory.path(), start);
+      }
+    }
+
+    private void print(String path, Start start) throws IOException {
+      if (tasks.stopped() || tasks.failures() != start.failures) {
+        return; // the total is incomplete
+      }
+      long total = bytes - start.bytes;
+      if (json != null) {
+        json.add(new Usage(Paths.normalize(path), total, count - start.files));
+      } else {
+        String size = in.has("h") ? Sizes.human(total) : Long.toString(total);
+        in.terminal().out().println(size + "\t" + in.terminal().printable(path));
+      }
     }
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
@@ -34,21 +35,23 @@ final class Each {
     }
   }
 
-  private void complain(String operand, Exception e) {
+  private void report(String sentence) {
     failed = true;
-    String sentence = Program.explain(e);
     in.terminal().out().flush();
-    in.terminal()
-        .err()
-        .println(
-            "ashlar "
-                + command
-                + ": "
-                + Terminal.harmless(
-                    sentence.contains(operand) ? sentence : operand + ": " + sentence));
+    in.terminal().err().println("ashlar " + command + ": " + Terminal.harmless(sentence));
+  }
+
+  private void complain(String operand, Exception e) {
+    String sentence = Program.explain(e);
+    report(sentence.contains(operand) ? sentence : operand + ": " + sentence);
     if ("1".equals(in.terminal().variable("ASHLAR_DEBUG"))) {
       e.printStackTrace(in.terminal().err());
     }
+  }
+
+  /** Tasks that run one at a time and report failures in the same way. */
+  Tasks tasks() {
+    return new Tasks(1, this::report);
   }
 
   boolean failed() {

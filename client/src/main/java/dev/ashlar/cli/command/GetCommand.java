@@ -34,19 +34,23 @@ public final class GetCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    LOCAL is an existing directory, which takes the copies inside it, or the name of the copy.
-    Every byte is checked against the writer's checksums. A file gets its final name only when all of it is written and synced.
-    With -r trees are copied with symbolic links, modes and times. LOCAL may be '-' for standard output.
+    LOCAL is an existing directory, the name of the copy, or '-' for standard output.
+    All data is verified against its checksums. A file gets its final name only after it has been
+    completely written and synced. Holes in sparse files are preserved.
+    -r preserves symbolic links, modes and modification times. Local paths, including the 49-byte
+    temporary name of a file being written, are limited to 4095 bytes.
     """;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("r", "recursive", false, "copy directories whole")
+        .addOption("r", "recursive", false, "copy directories recursively")
         .addOption(
             Opt.value(
-                "parallel", "N", "files copied at a time (default " + PutCommand.PARALLEL + ")"));
+                "parallel",
+                "N",
+                "files to copy in parallel (default " + PutCommand.PARALLEL + ")"));
   }
 
   @Override
@@ -66,7 +70,7 @@ public final class GetCommand implements CliCommand {
     }
     String local = operands.getLast();
     if (local.isEmpty()) {
-      throw new UsageException("An empty LOCAL names nothing: the present directory is '.'");
+      throw new UsageException("LOCAL is empty: use '.' for the current directory");
     }
     int parallel = in.integer("parallel", PutCommand.PARALLEL, 1, PutCommand.MOST_PARALLEL);
     if (local.equals("-") || local.equals("/dev/stdout")) {
@@ -75,7 +79,7 @@ public final class GetCommand implements CliCommand {
     LocalDestination to = LocalDestination.of(local);
     if (sources.size() > 1 && !to.directory()) {
       throw new FailedException(
-          "Several sources need a directory to go to, and " + local + " is none");
+          "With several sources, the target " + local + " must be an existing directory");
     }
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("get", in.terminal())) {
@@ -91,7 +95,7 @@ public final class GetCommand implements CliCommand {
       throws UsageException, IOException {
     if (sources.size() > 1 || in.has("r")) {
       throw new UsageException(
-          "Only a single file can go to '-' (standard output); cat prints several one after the other");
+          "Only one file can be written to '-' (standard output); use cat for several");
     }
     return CatCommand.print(in, sources, "get");
   }

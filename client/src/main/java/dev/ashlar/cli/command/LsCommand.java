@@ -3,13 +3,14 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -17,11 +18,12 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** ls: names in directories. */
 public final class LsCommand implements CliCommand {
@@ -37,20 +39,24 @@ public final class LsCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[-l] [-h] [-R] [REMOTE...]";
+    return "[-l] [-h] [-R] [--json] [REMOTE...]";
   }
 
   @Override
   public String details() {
-    return "Without REMOTE the root directory is listed. -l shows mode, links, owner, group, size in bytes, time of change, name.";
+    return """
+    Without REMOTE, lists the root directory. -l shows mode, links, owner, group, size in bytes,
+    modification time and name. --json prints one object per entry, with its full path.
+    """;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("l", "long", false, "one line with all attributes each")
-        .addOption("R", "recursive", false, "all directories below too")
-        .addOption("h", "human", false, "with -l: sizes as 1.5 MiB");
+        .addOption(JsonOutput.option())
+        .addOption("l", "long", false, "show attributes")
+        .addOption("R", "recursive", false, "list subdirectories recursively")
+        .addOption("h", "human", false, "with -l, show sizes with units, such as 1.5 MiB");
   }
 
   @Override
@@ -65,84 +71,96 @@ public final class LsCommand implements CliCommand {
       Opt.remote(path);
     }
     try (Connection connection = Connection.open(in)) {
-      return new Listing(connection.files(), in.terminal(), in.has("l"), in.has("h"), in.has("R"))
-          .print(paths);
+      return print(connection.files(), in, paths);
     }
   }
 
+  static int print(RemoteFiles files, Invocation in, List<String> paths) throws IOException {
+    Each each = new Each(in, "ls");
+    try (Json.ArrayWriter json = JsonOutput.open(in)) {
+      new Listing(files, in, json).print(paths, each);
+    }
+    return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+  }
+
   /** One run; for one thread. */
-  static final class Listing {
+  private static final class Listing implements TreeWalk.Visitor<Attr> {
     private final RemoteFiles files;
     private final Terminal terminal;
+    private final Json.@Nullable ArrayWriter json;
     private final boolean attributes;
     private final boolean human;
     private final boolean recursive;
     private boolean printed;
-    private boolean failed;
 
-    Listing(
-        RemoteFiles files,
-        Terminal terminal,
-        boolean attributes,
-        boolean human,
-        boolean recursive) {
+    Listing(RemoteFiles files, Invocation in, Json.@Nullable ArrayWriter json) {
       this.files = files;
-      this.terminal = terminal;
-      this.attributes = attributes;
-      this.human = human;
-      this.recursive = recursive;
+      this.terminal = in.terminal();
+      this.json = json;
+      this.attributes = in.has("l") || json != null;
+      this.human = in.has("h");
+      this.recursive = in.has("R");
     }
 
-    private record Directory(String path, Attr attr) {}
-
-    int print(List<String> paths) {
-      List<Directory> directories = new ArrayList<>();
+    void print(List<String> paths, Each each) {
+      List<TreeWalk.Node> directories = new ArrayList<>();
       for (String path : paths) {
-        try {
-          Attr attr =
-              files
-                  .resolve(Paths.normalize(path), !attributes || Paths.meansDirectory(path))
-                  .attr();
-          if (attr.isDirectory()) {
-            directories.add(new Directory(path, attr));
-          } else {
-            line(attr, path);
-          }
-        } catch (IOException e) {
-          complain(path, e);
+        each.run(
+            path,
+            () -> {
+              String normal = Paths.normalize(path);
+              Attr attr = files.resolve(normal, !attributes || Paths.meansDirectory(path)).attr();
+              if (attr.isDirectory()) {
+                directories.add(TreeWalk.Node.root(path, attr));
+              } else {
+                line(attr, path, normal);
+              }
+            });
+      }
+      for (TreeWalk.Node directory : directories) {
+        if (recursive || paths.size() > 1) {
+          title(directory.path());
+        }
+        if (recursive) {
+          TreeWalk.walk(files::list, each.tasks(), directory, directory.attr(), this);
+        } else {
+          each.run(directory.path(), () -> list(directory));
         }
       }
-      boolean titles = recursive || paths.size() > 1;
-      for (Directory d : directories) {
-        directory(d, titles);
-      }
-      return failed ? ExitCode.FAILED : ExitCode.GOOD;
     }
 
-    private void directory(Directory d, boolean title) {
-      if (title) {
-        terminal.out().println((printed ? "\n" : "") + terminal.printable(d.path) + ":");
+    private void list(TreeWalk.Node directory) throws IOException {
+      String path = Paths.normalize(directory.path());
+      Iterator<MasterReply.Entry> entries = files.list(directory.attr().inode());
+      while (entries.hasNext()) {
+        MasterReply.Entry entry = entries.next();
+        line(entry.attr(), entry.name(), Place.below(path, entry.name()));
+      }
+    }
+
+    @Override
+    public Attr enter(TreeWalk.Node directory, Attr parent) {
+      title(directory.path());
+      return directory.attr();
+    }
+
+    @Override
+    public void entry(TreeWalk.Node entry, Attr parent) throws IOException {
+      line(entry.attr(), entry.name(), entry.path());
+    }
+
+    private void title(String path) {
+      if (json == null) {
+        terminal.out().println((printed ? "\n" : "") + terminal.printable(path) + ":");
         printed = true;
       }
-      List<Directory> below = new ArrayList<>();
-      try {
-        Iterator<MasterReply.Entry> entries = files.list(d.attr.inode());
-        while (entries.hasNext()) {
-          MasterReply.Entry e = entries.next();
-          line(e.attr(), e.name());
-          if (recursive && e.attr().isDirectory()) {
-            below.add(new Directory(Place.below(d.path, e.name()), e.attr()));
-          }
-        }
-      } catch (UncheckedIOException | IOException e) {
-        complain(d.path, e);
-      }
-      for (Directory b : below) {
-        directory(b, true);
-      }
     }
 
-    private void line(Attr a, String name) throws IOException {
+    private void line(Attr a, String name, String path) throws IOException {
+      if (json != null) {
+        json.add(JsonOutput.entry(path, a, a.type() == FileType.SYMLINK ? target(a) : null));
+        return;
+      }
       printed = true;
       String shown = terminal.printable(name);
       if (!attributes) {
@@ -150,7 +168,10 @@ public final class LsCommand implements CliCommand {
         return;
       }
       String size = human ? Sizes.human(a.size()) : Long.toString(a.size());
-      String target = a.type() == FileType.SYMLINK ? " -> " + terminal.printable(target(a)) : "";
+      String target =
+          a.type() == FileType.SYMLINK
+              ? " -> " + terminal.printable(Objects.toString(target(a), "?"))
+              : "";
       terminal
           .out()
           .printf(
@@ -165,26 +186,15 @@ public final class LsCommand implements CliCommand {
               target);
     }
 
-    private String target(Attr link) throws IOException {
+    private @Nullable String target(Attr link) throws IOException {
       try {
         return files.readlink(link.inode());
       } catch (AshlarException e) {
         if (e.code() != ErrorCode.NOT_FOUND) {
           throw e;
         }
-        return "?"; // removed meanwhile, which keeps the rest from nobody
+        return null; // removed since it was listed
       }
-    }
-
-    private void complain(String path, Exception e) {
-      failed = true;
-      terminal.out().flush();
-      String sentence = Program.explain(e);
-      terminal
-          .err()
-          .println(
-              "ashlar ls: "
-                  + Terminal.harmless(sentence.contains(path) ? sentence : path + ": " + sentence));
     }
   }
 }

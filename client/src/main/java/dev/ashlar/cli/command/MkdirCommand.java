@@ -10,17 +10,14 @@ import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** mkdir: new directories. */
 public final class MkdirCommand implements CliCommand {
   private static final int MODE = 0755;
-  private static final String POLICY = "ashlar.policy";
 
   @Override
   public String name() {
@@ -29,7 +26,7 @@ public final class MkdirCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "make directories";
+    return "create directories";
   }
 
   @Override
@@ -40,12 +37,12 @@ public final class MkdirCommand implements CliCommand {
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("p", "parents", false, "make what is missing above too; no error if it is there")
+        .addOption("p", "parents", false, "create missing parents; accept an existing directory")
         .addOption(
             Opt.value(
                 "policy",
                 "POLICY",
-                "redundancy of files made in it later, such as rs-6-3 or mirror-3"));
+                "redundancy policy for new files in the directory, such as rs-6-3 or mirror-3"));
   }
 
   @Override
@@ -57,7 +54,7 @@ public final class MkdirCommand implements CliCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     List<String> paths = in.operands(1, Integer.MAX_VALUE, "at least one REMOTE");
-    String policy = policy(in);
+    String policy = Opt.policy(in);
     for (String path : paths) {
       Opt.remote(path);
     }
@@ -72,14 +69,7 @@ public final class MkdirCommand implements CliCommand {
                       ? connection.fs().mkdirs(path, MODE)
                       : make(connection, Paths.normalize(path));
               if (!policy.isEmpty()) {
-                connection
-                    .fs()
-                    .setxattr(
-                        made.inode(),
-                        POLICY,
-                        policy.getBytes(StandardCharsets.UTF_8),
-                        false,
-                        false);
+                connection.files().setDirectoryPolicy(made.inode(), policy);
               }
             });
       }
@@ -89,25 +79,16 @@ public final class MkdirCommand implements CliCommand {
 
   private static Attr make(Connection connection, String path) throws IOException {
     if (path.equals("/")) {
-      throw new FailedException("/ exists already");
+      throw new FailedException("/ already exists");
     }
     Attr parent = Destination.directory(connection.files(), Paths.parent(path));
     try {
       return connection.fs().mkdir(parent.inode(), Paths.name(path), MODE);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.EXISTS) {
-        throw new FailedException(path + " exists already", e);
+        throw new FailedException(path + " already exists", e);
       }
       throw e;
-    }
-  }
-
-  private static String policy(Invocation in) throws UsageException {
-    try {
-      String text = in.text("policy");
-      return text == null ? "" : Policy.parse(text).toString();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--policy: " + e.getMessage(), e);
     }
   }
 }

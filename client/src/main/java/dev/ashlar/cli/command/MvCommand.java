@@ -11,15 +11,10 @@ import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Targets;
 import dev.ashlar.client.Paths;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.util.List;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.Nullable;
 
 /** mv: new names and places. */
 public final class MvCommand implements CliCommand {
@@ -40,7 +35,7 @@ public final class MvCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "Each move is atomic. An existing file of the new name is replaced in the same instant.";
+    return "Each move is atomic, including the replacement of an existing file.";
   }
 
   @Override
@@ -66,7 +61,9 @@ public final class MvCommand implements CliCommand {
       Destination to = Destination.of(connection.files(), operands.getLast(), false);
       if (sources.size() > 1 && to.directory() == null) {
         throw new FailedException(
-            "Several sources need a directory to go to, and " + operands.getLast() + " is none");
+            "With several sources, the target "
+                + operands.getLast()
+                + " must be an existing directory");
       }
       Targets targets =
           new Targets(sources.stream().map(Paths::normalize).map(Paths::name).toList());
@@ -93,38 +90,18 @@ public final class MvCommand implements CliCommand {
       throw new FailedException("There is no directory " + to.place().path());
     }
     Place place = to.forSource(files, from.name());
-    if (place.existing() != null && place.existing().inode() == from.attr().inode()
-        || from.attr().type() == FileType.SYMLINK && leadsTo(files, source, place.existing())) {
-      throw new FailedException(source + " and " + place.path() + " are the same");
+    if (place.holds(files, source, from.attr())) {
+      throw new FailedException(source + " and " + place.path() + " are the same file");
     }
     if (place.existing() != null && place.existing().isDirectory() && !from.attr().isDirectory()) {
-      throw new FailedException(place.path() + " is a directory: a file cannot take its place");
+      throw new FailedException(place.path() + " is a directory and cannot be overwritten");
     }
     if (place.existing() != null && !place.existing().isDirectory() && from.attr().isDirectory()) {
-      throw new FailedException(
-          place.path() + " is not a directory: a directory cannot take its place");
+      throw new FailedException(place.path() + " is not a directory and cannot be replaced by one");
     }
     if (!from.attr().isDirectory()) {
       targets.take(place);
     }
     files.rename(from.parent(), from.name(), place.parent(), place.name(), noReplace);
-  }
-
-  /** Whether a link leads to this file, which it would replace: then only the link was left. */
-  private static boolean leadsTo(RemoteFiles files, String link, @Nullable Attr existing)
-      throws IOException {
-    if (existing == null) {
-      return false;
-    }
-    try {
-      return files.resolve(Paths.normalize(link), true).attr().inode() == existing.inode();
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND
-          || e.code() == ErrorCode.NOT_DIRECTORY
-          || e.code() == ErrorCode.INVALID) {
-        return false; // it leads nowhere, or round in circles
-      }
-      throw e;
-    }
   }
 }

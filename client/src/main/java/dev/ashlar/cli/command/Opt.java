@@ -1,6 +1,8 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.protocol.Policy;
 import org.apache.commons.cli.Option;
 
 /** Shorthand for options and operands. */
@@ -20,11 +22,23 @@ final class Opt {
   /** A path of the cluster as it was typed. */
   static String remote(String operand) throws UsageException {
     if (operand.isEmpty()) {
-      throw new UsageException("An empty path names nothing: the root directory is '/'");
-    }
-    if (operand.indexOf('\uFFFD') >= 0) {
-      throw new UsageException("The path " + operand + " is not UTF-8");
+      throw new UsageException("The path is empty: use '/' for the root directory");
     }
     return operand;
+  }
+
+  /** The canonical form of --policy, or empty if it was not given. */
+  static String policy(Invocation in) throws UsageException {
+    String text = in.text("policy");
+    return text == null ? "" : policy("--policy", text);
+  }
+
+  /** The canonical form of a policy; {@code label} names it in the error. */
+  static String policy(String label, String text) throws UsageException {
+    try {
+      return Policy.parse(text).toString();
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(label + ": " + e.getMessage(), e);
+    }
   }
 }

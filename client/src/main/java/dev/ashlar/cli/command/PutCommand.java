@@ -12,7 +12,6 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Put;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.util.List;
@@ -44,26 +43,29 @@ public final class PutCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    REMOTE is an existing directory, which takes the sources inside it, or the name of the copy, whose directory must be there.
-    A file becomes visible as a whole, at once, when all of it is durable; until then, and if put is interrupted, its name shows what it showed before.
-    With -r trees are copied with symbolic links, modes and times. LOCAL may be '-' for standard input.
+    REMOTE is an existing directory, or the name of the copy in one. LOCAL may be '-' for standard input.
+    Each file appears atomically once it is durable; an interrupted put leaves the old file in place.
+    A file that shrinks or is modified while it is being read is not stored. A file that only grows is
+    stored at its original length, with a warning. Holes in sparse files are preserved.
+    -r preserves symbolic links, modes and modification times (years 1678 to 2261). Names and link
+    targets must be UTF-8, and local paths are limited to 4095 bytes.
     """;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("r", "recursive", false, "copy directories whole")
+        .addOption("r", "recursive", false, "copy directories recursively")
         .addOption(
             Opt.value(
                 "policy",
                 "POLICY",
-                "redundancy of the new files, such as rs-6-3 or mirror-3; else the directory's"))
+                "redundancy policy, such as rs-6-3 or mirror-3 (default: the directory's)"))
         .addOption(
             Opt.value(
                 "parallel",
                 "N",
-                "files copied at a time, of small ones "
+                "files to copy in parallel; for small files, "
                     + SMALL_PER_LARGE
                     + " times as many (default "
                     + PARALLEL
@@ -83,11 +85,11 @@ public final class PutCommand implements CliCommand {
     List<String> operands = in.operands(2, Integer.MAX_VALUE, "at least one LOCAL and then REMOTE");
     List<String> sources = operands.subList(0, operands.size() - 1);
     String remote = Opt.remote(operands.getLast());
-    StageOptions stage = StageOptions.DEFAULT.withPolicy(policy(in));
+    StageOptions stage = StageOptions.DEFAULT.withPolicy(Opt.policy(in));
     int parallel = in.integer("parallel", PARALLEL, 1, MOST_PARALLEL);
     boolean standardInput = sources.contains("-");
     if (standardInput && sources.size() > 1) {
-      throw new UsageException("'-' (standard input) cannot be put together with other sources");
+      throw new UsageException("'-' (standard input) cannot be combined with other sources");
     }
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("put", in.terminal())) {
@@ -100,26 +102,17 @@ public final class PutCommand implements CliCommand {
       if (standardInput) {
         if (to.place() == null || to.mustBeDirectory()) {
           throw new FailedException(
-              remote + " is a directory: standard input needs the name of a file");
+              remote + " is a directory: specify a file name for standard input");
         }
         put.stream(Channels.newChannel(in.terminal().in()), to.place());
         return ExitCode.GOOD;
       }
       if (sources.size() > 1 && to.directory() == null) {
         throw new FailedException(
-            "Several sources need a directory to go to, and " + remote + " is none");
+            "With several sources, the target " + remote + " must be an existing directory");
       }
       put.copy(sources, to, in.has("r"));
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
-    }
-  }
-
-  private static String policy(Invocation in) throws UsageException {
-    try {
-      String text = in.text("policy");
-      return text == null ? "" : Policy.parse(text).toString();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--policy: " + e.getMessage(), e);
     }
   }
 }

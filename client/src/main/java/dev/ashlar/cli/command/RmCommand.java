@@ -7,22 +7,25 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** rm: removes files and trees. */
 public final class RmCommand implements CliCommand {
   private static final int PARALLEL = 64;
+
+  /** Longer paths are slow to resolve, and the masters refuse very long ones. */
+  private static final int MAX_RESOLVED_PATH = 1024;
 
   @Override
   public String name() {
@@ -31,7 +34,7 @@ public final class RmCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "remove files, with -r directories and all in them";
+    return "remove files or directory trees";
   }
 
   @Override
@@ -41,14 +44,14 @@ public final class RmCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "The space is given back in the background. Symbolic links are removed, never followed.";
+    return "Space is reclaimed in the background. Symbolic links are removed, never followed.";
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("r", "recursive", false, "remove directories and all in them")
-        .addOption("f", "force", false, "no error for what is not there");
+        .addOption("r", "recursive", false, "remove directories and their contents")
+        .addOption("f", "force", false, "ignore missing files");
   }
 
   @Override
@@ -79,15 +82,18 @@ public final class RmCommand implements CliCommand {
 
   /**
    * Removes trees from the leaves up; for one thread, the unlinking itself is done by the tasks.
+   * The state of a directory is the number of failures before it was entered.
    */
-  record Removal(RemoteFiles files, Tasks tasks, Progress progress) {
+  record Removal(RemoteFiles files, Tasks tasks, Progress progress)
+      implements TreeWalk.Visitor<Long> {
     void operand(String operand, boolean recursive, boolean force) throws IOException {
       String path = Paths.normalize(operand);
       if (path.equals("/")) {
-        throw new FailedException("The root directory cannot be removed: name what is in it");
+        throw new FailedException(
+            "The root directory cannot be removed: specify its entries instead");
       }
       if (List.of(".", "..").contains(Paths.name(operand.replaceAll("/+$", "")))) {
-        throw new FailedException("It ends in '.' or '..': name the directory itself");
+        throw new FailedException("Refusing to remove '.' or '..': specify the directory by name");
       }
       MasterReply.Resolved r;
       try {
@@ -104,41 +110,43 @@ public final class RmCommand implements CliCommand {
         }
         remove(r.parent(), r.name(), false);
       } else if (recursive) {
-        directory(r.parent(), r.name(), path, r.attr().inode());
+        TreeWalk.Node root = new TreeWalk.Node(r.parent(), r.name(), path, r.attr());
+        TreeWalk.walk(files::listPresent, tasks, root, tasks.failures(), this);
       } else {
-        throw new FailedException(path + " is a directory: rm -r removes it with all in it");
+        throw new FailedException(
+            path + " is a directory; use rm -r to remove it and its contents");
       }
     }
 
-    private record Sub(String name, long inode) {}
+    @Override
+    public @Nullable Long enter(TreeWalk.Node directory, Long parent) throws IOException {
+      return present(directory) ? tasks.failures() : null;
+    }
 
-    private void directory(long parent, String name, String path, long inode) throws IOException {
-      List<Sub> below = new ArrayList<>();
-      Iterator<MasterReply.Entry> entries = files.listPresent(inode);
-      while (!tasks.stopped() && entries.hasNext()) {
-        MasterReply.Entry e = entries.next();
-        if (e.attr().isDirectory()) {
-          below.add(new Sub(e.name(), e.attr().inode()));
-        } else {
-          tasks.start(Place.below(path, e.name()), () -> remove(inode, e.name(), false));
-        }
+    @Override
+    public void entry(TreeWalk.Node entry, Long parent) throws IOException {
+      if (!entry.attr().isDirectory()) {
+        tasks.start(entry.path(), () -> remove(entry.parent(), entry.name(), false));
       }
-      for (Sub sub : below) {
-        String child = Place.below(path, sub.name);
-        if (present(child, sub.inode)) {
-          directory(inode, sub.name, child, sub.inode);
-        }
-      }
+    }
+
+    @Override
+    public void leave(TreeWalk.Node directory, Long earlierFailures) throws IOException {
       tasks.join();
-      if (!tasks.stopped()) {
-        tasks.guard(path, () -> remove(parent, name, true));
+      // After a failure below, "not empty" for every ancestor would add no information.
+      if (!tasks.stopped() && tasks.failures() == earlierFailures) {
+        remove(directory.parent(), directory.name(), true);
       }
     }
 
     /** Whether a directory is still there: somebody may have moved it to safety meanwhile. */
-    private boolean present(String path, long inode) throws AshlarException {
+    private boolean present(TreeWalk.Node directory) throws AshlarException {
       try {
-        return files.resolve(path, false).attr().inode() == inode;
+        Attr found =
+            directory.path().length() <= MAX_RESOLVED_PATH
+                ? files.resolve(directory.path(), false).attr()
+                : files.lookup(directory.parent(), directory.name());
+        return found.inode() == directory.attr().inode();
       } catch (AshlarException e) {
         if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
           throw e;

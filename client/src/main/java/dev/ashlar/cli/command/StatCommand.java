@@ -3,24 +3,21 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
-import dev.ashlar.protocol.BlockLayout;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.BlockPlace;
-import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** stat: all there is to know of one name. */
 public final class StatCommand implements CliCommand {
@@ -31,18 +28,19 @@ public final class StatCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "show attributes, policy, chunks and where their blocks are";
+    return "show attributes, policy, chunks and block locations";
   }
 
   @Override
   public String arguments() {
-    return "[-L] REMOTE...";
+    return "[-L] [--json] REMOTE...";
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("L", "dereference", false, "of a symbolic link, show what it leads to");
+        .addOption(JsonOutput.option())
+        .addOption("L", "dereference", false, "follow symbolic links");
   }
 
   @Override
@@ -56,17 +54,32 @@ public final class StatCommand implements CliCommand {
     for (String path : paths) {
       Opt.remote(path);
     }
-    try (Connection connection = Connection.open(in)) {
+    try (Connection connection = Connection.open(in);
+        Json.ArrayWriter json = JsonOutput.open(in)) {
       Each each = new Each(in, name());
       for (String path : paths) {
-        each.run(path, () -> print(connection.fs(), path, in));
+        each.run(path, () -> show(connection.fs(), path, in, json));
       }
       return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
     }
   }
 
-  private static void print(AshlarFileSystem fs, String path, Invocation in) throws IOException {
+  private static void show(
+      AshlarFileSystem fs, String path, Invocation in, Json.@Nullable ArrayWriter json)
+      throws IOException {
     Attr a = fs.resolve(Paths.normalize(path), in.has("L") || Paths.meansDirectory(path)).attr();
+    if (json == null) {
+      print(fs, path, a, in);
+      return;
+    }
+    String target = a.type() == FileType.SYMLINK ? fs.readlink(a.inode()) : null;
+    Map<String, @Nullable Object> fields = JsonOutput.entry(Paths.normalize(path), a, target);
+    fields.put("layout", a.type() == FileType.FILE ? FileLayout.read(fs, a) : null);
+    json.add(fields);
+  }
+
+  private static void print(AshlarFileSystem fs, String path, Attr a, Invocation in)
+      throws IOException {
     PrintStream out = in.terminal().out();
     String target =
         a.type() == FileType.SYMLINK
@@ -94,57 +107,14 @@ public final class StatCommand implements CliCommand {
     if (a.type() == FileType.SYMLINK) {
       return;
     }
-    out.println("policy " + (a.policy().isEmpty() ? "as the directory above" : a.policy()));
+    out.println("policy " + (a.policy().isEmpty() ? "inherited" : a.policy()));
     if (a.type() == FileType.FILE) {
-      chunks(fs, out, Policy.parse(a.policy()), a.inode());
-    }
-  }
-
-  /** All chunks of a file, or of a pack; those of a large file come in several pages. */
-  private static void chunks(AshlarFileSystem fs, PrintStream out, Policy policy, long inode)
-      throws IOException {
-    ScanFiles ask = ScanFiles.of(inode);
-    while (ask != null && ask.after() == inode - 1) { // else it is all there, or gone
-      MasterReply.Files page = fs.scanFiles(ask);
-      for (MasterReply.FileChunks f : page.files()) {
-        if (f.attr().inode() == inode) {
-          if (f.pack() != 0 && !ask.continues(inode)) {
-            out.println("packed with other small files, inode " + f.pack());
-            chunks(fs, out, policy, f.pack());
-          }
-          f.chunks().forEach(c -> chunk(out, policy, c));
-        }
+      FileLayout layout = FileLayout.read(fs, a);
+      if (layout == null) {
+        out.println("Chunks are not shown, because the masters run an older version of Ashlar.");
+      } else {
+        layout.print(out);
       }
-      ask = page.next(1);
-    }
-  }
-
-  private static void chunk(PrintStream out, Policy policy, ChunkPlace c) {
-    out.printf(
-        "chunk %d: id %x, version %d, %d bytes stored, %d valid, placement group %d (epoch %d)%n",
-        c.index(),
-        c.chunk(),
-        c.version(),
-        c.storedLength(),
-        c.validLength(),
-        c.group(),
-        c.groupEpoch());
-    long stored = BlockLayout.storedMask(policy, c.storedLength());
-    for (int i = 0; i < c.blocks().size(); i++) {
-      BlockPlace b = c.blocks().get(i);
-      String what = i < policy.k() ? "data" : "parity";
-      String where =
-          (stored >>> i & 1) == 0
-              ? "empty, not stored"
-              : !b.exists()
-                  ? "nowhere: to be rebuilt"
-                  : (b.server().isEmpty() ? "server away" : b.server())
-                      + "  disk "
-                      + Long.toHexString(b.disk())
-                      + (b.replacement() ? "  (replacement)" : "");
-      out.printf(
-          "  block %-2d %-6s %9d bytes  %s%n",
-          i, what, BlockLayout.blockLength(policy, c.storedLength(), i), where);
     }
   }
 }

@@ -1,14 +1,18 @@
 package dev.ashlar.cli.remote;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.Iterator;
+import java.util.List;
 
 /** {@link RemoteFiles} of a real cluster. */
 public record ClusterFiles(AshlarFileSystem fs) implements RemoteFiles {
@@ -66,6 +70,28 @@ public record ClusterFiles(AshlarFileSystem fs) implements RemoteFiles {
   @Override
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
     return fs.stage(parent, name, options);
+  }
+
+  @Override
+  public Attr cloneFile(long source, long parent, String name, StageOptions options)
+      throws AshlarException {
+    return fs.cloneFile(source, parent, name, options);
+  }
+
+  @Override
+  public Attr setPolicy(long file, String policy) throws AshlarException {
+    return fs.setPolicy(file, policy);
+  }
+
+  @Override
+  public void reencode(List<Long> inodes, String policy, ProgressListener progress)
+      throws AshlarException {
+    fs.reencode(inodes, policy, progress);
+  }
+
+  @Override
+  public void setDirectoryPolicy(long directory, String policy) throws AshlarException {
+    fs.setxattr(directory, "ashlar.policy", policy.getBytes(UTF_8), false, false);
   }
 
   @Override

@@ -39,7 +39,7 @@ public final class Connection implements AutoCloseable {
                 .longOpt(OPTION)
                 .hasArg()
                 .argName("HOST:PORT,...")
-                .desc("masters of the cluster; else $" + VARIABLE + ", else " + LOCAL)
+                .desc("master addresses (default: $" + VARIABLE + " or " + LOCAL + ")")
                 .get());
   }
 

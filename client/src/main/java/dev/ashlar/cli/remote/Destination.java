@@ -61,7 +61,7 @@ public record Destination(
     Attr link = existing(files, directory.inode(), Paths.name(path));
     if (link != null && followFile) {
       throw new FailedException(
-          path + " is a symbolic link that leads nowhere: remove it first, or name another target");
+          path + " is a dangling symbolic link: remove it first, or choose another target");
     }
     return new Place(directory.inode(), Paths.name(path), path, link);
   }
@@ -78,7 +78,8 @@ public record Destination(
         throw e;
       }
       throw new FailedException(
-          "There is no directory " + path + ": make it with 'bin/ashlar mkdir -p " + path + "'", e);
+          "There is no directory " + path + ": create it with 'bin/ashlar mkdir -p " + path + "'",
+          e);
     }
     throw new FailedException(path + " is not a directory");
   }

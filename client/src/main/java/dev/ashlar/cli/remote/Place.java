@@ -1,7 +1,9 @@
 package dev.ashlar.cli.remote;
 
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,8 +13,29 @@ import org.jspecify.annotations.Nullable;
  * @param existing what has this name, null if nothing
  */
 public record Place(long parent, String name, String path, @Nullable Attr existing) {
-  /** A name below a directory. */
+  /**
+   * Whether this name already holds the source, or the file that the source links to. Replacing
+   * that file with the link would destroy it.
+   */
+  public boolean holds(RemoteFiles files, String sourcePath, Attr source) throws AshlarException {
+    if (existing == null) {
+      return false;
+    }
+    try {
+      return existing.inode() == source.inode()
+          || (source.type() == FileType.SYMLINK
+              && files.resolve(Paths.normalize(sourcePath), true).attr().inode()
+                  == existing.inode());
+    } catch (AshlarException e) {
+      return switch (e.code()) {
+        case NOT_FOUND, NOT_DIRECTORY, INVALID, NAME_TOO_LONG -> false; // dangling, or a loop
+        default -> throw e;
+      };
+    }
+  }
+
+  /** The path of a name in a directory, whose path must be normalized. */
   public static String below(String directory, String name) {
-    return directory.equals("/") ? "/" + name : Paths.normalize(directory) + "/" + name;
+    return directory.equals("/") ? "/" + name : directory + "/" + name;
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -10,6 +11,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.UncheckedIOException;
 import java.util.Iterator;
+import java.util.List;
 
 /**
  * What copying and listing need of a cluster; each call as in {@link
@@ -61,6 +63,16 @@ public interface RemoteFiles {
   Attr setattr(long inode, AttrChange change) throws AshlarException;
 
   FileWriter stage(long parent, String name, StageOptions options) throws AshlarException;
+
+  Attr cloneFile(long source, long parent, String name, StageOptions options)
+      throws AshlarException;
+
+  Attr setPolicy(long file, String policy) throws AshlarException;
+
+  void reencode(List<Long> inodes, String policy, ProgressListener progress) throws AshlarException;
+
+  /** Sets the policy that new files in a directory get. */
+  void setDirectoryPolicy(long directory, String policy) throws AshlarException;
 
   FileReader reader(long inode) throws AshlarException;
 

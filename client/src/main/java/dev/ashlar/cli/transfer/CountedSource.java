@@ -5,9 +5,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.ScatteringByteChannel;
+import java.util.Arrays;
+import java.util.zip.Checksum;
+import org.jspecify.annotations.Nullable;
 
-/** A source whose bytes are counted as they are taken. Does not own the channel. */
-record CountedSource(ReadableByteChannel source, Progress progress)
+/** Reports progress and updates a checksum as bytes are read. Does not own the channel. */
+record CountedSource(ReadableByteChannel source, Progress progress, @Nullable Checksum checksum)
     implements ScatteringByteChannel {
   @Override
   public long read(ByteBuffer[] targets) throws IOException {
@@ -17,8 +20,12 @@ record CountedSource(ReadableByteChannel source, Progress progress)
   @Override
   public long read(ByteBuffer[] targets, int offset, int length) throws IOException {
     if (source instanceof ScatteringByteChannel scattering) {
+      int[] starts = new int[length];
+      Arrays.setAll(starts, i -> targets[offset + i].position());
       long n = scattering.read(targets, offset, length);
-      progress.bytes(Math.max(0, n));
+      for (int i = 0; i < length; i++) {
+        count(targets[offset + i], starts[i]);
+      }
       return n;
     }
     for (int i = offset; i < offset + length; i++) {
@@ -31,11 +38,18 @@ record CountedSource(ReadableByteChannel source, Progress progress)
 
   @Override
   public int read(ByteBuffer target) throws IOException {
+    int start = target.position();
     int n = source.read(target);
-    if (n > 0) {
-      progress.bytes(n);
-    }
+    count(target, start);
     return n;
+  }
+
+  private void count(ByteBuffer filled, int start) {
+    int n = filled.position() - start;
+    if (checksum != null) {
+      checksum.update(filled.slice(start, n));
+    }
+    progress.bytes(n);
   }
 
   @Override

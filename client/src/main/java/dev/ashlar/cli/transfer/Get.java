@@ -2,8 +2,9 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
-import dev.ashlar.cli.remote.Place;
+import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
@@ -12,6 +13,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.AccessDeniedException;
@@ -21,7 +23,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
@@ -33,12 +34,16 @@ import java.util.concurrent.ConcurrentHashMap;
  * copied by {@link Tasks}.
  */
 public final class Get implements AutoCloseable {
+  private static final int MAX_PENDING_DIRECTORIES = 2048;
+  private static final int RANGES_PER_PAGE = 1024;
+  private static final int OWNER_ALL = 0700;
+
   private final RemoteFiles files;
   private final Tasks tasks;
   private final Progress progress;
   private final TemporaryFiles temporary = new TemporaryFiles();
 
-  /** Those of the trees, each before what is in it: they get their attributes at the end. */
+  /** Directories that still need their mode and time, each after its subdirectories. */
   private final LinkedHashMap<Path, Attr> directories = new LinkedHashMap<>();
 
   /** Directories with new names, which a power cut could take back until they are synced. */
@@ -74,14 +79,20 @@ public final class Get implements AutoCloseable {
     for (String remote : remotes) {
       tasks.guard(remote, () -> copyOne(remote, to, recursive));
     }
+    flush();
+  }
+
+  /** Waits for all files, then sets the attributes of completed directories and syncs new names. */
+  private void flush() throws IOException {
     tasks.join();
-    directories
-        .reversed()
-        .forEach((path, attr) -> tasks.guard(path.toString(), () -> setAttributes(path, attr)));
+    directories.forEach(
+        (path, attr) -> tasks.guard(path.toString(), () -> setAttributes(path, attr)));
     for (Path directory : changed) {
       tasks.start(directory.toString(), () -> sync(directory));
     }
     tasks.join();
+    directories.clear();
+    changed.clear();
   }
 
   private void copyOne(String remote, LocalDestination to, boolean recursive) throws IOException {
@@ -94,7 +105,7 @@ public final class Get implements AutoCloseable {
     }
     if (attr.isDirectory()) {
       if (!recursive) {
-        throw new FailedException(path + " is a directory: get -r copies it whole");
+        throw new FailedException(path + " is a directory; use get -r to copy it");
       }
       Path target =
           r.name().isEmpty() || path.endsWith("/..") ? to.path() : to.forSource(Paths.name(path));
@@ -124,34 +135,67 @@ public final class Get implements AutoCloseable {
         progress.expect(1, attr.size());
         tasks.start(path, () -> file(attr, path, target, keep, typed));
       }
-      case PACK -> throw new FailedException(path + " is no file: a pack has no name");
+      case PACK -> throw new FailedException(path + " is an internal pack, not a file");
     }
   }
 
   private void directory(Attr attr, String path, Path target, boolean typed) throws IOException {
-    if (!typed && Files.isSymbolicLink(target)) {
-      throw new FailedException(
-          target + " is a symbolic link, and the directory " + path + " is not written through it");
+    // A directory that the user named keeps its attributes, unless it is an earlier read-only copy.
+    boolean untouched = typed && Files.isDirectory(target) && !isReadOnlyCopy(target, attr);
+    if (!untouched) {
+      prepareDirectory(target);
     }
-    boolean fresh = !Files.isDirectory(target);
-    if (fresh) {
-      if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
-        throw new FailedException(
-            target + " is in the way: it is not a directory, but " + path + " is");
+    TreeWalk.Visitor<Path> visitor =
+        new TreeWalk.Visitor<>() {
+          @Override
+          public Path enter(TreeWalk.Node directory, Path parent) throws IOException {
+            Path local = below(parent, directory.name());
+            prepareDirectory(local);
+            return local;
+          }
+
+          @Override
+          public void entry(TreeWalk.Node entry, Path parent) throws IOException {
+            if (!entry.attr().isDirectory()) {
+              Get.this.entry(entry.attr(), entry.path(), below(parent, entry.name()), true, false);
+            }
+          }
+
+          @Override
+          public void leave(TreeWalk.Node directory, Path local) throws IOException {
+            if (!untouched || !local.equals(target)) {
+              directories.putLast(local, directory.attr());
+            }
+            if (directories.size() >= MAX_PENDING_DIRECTORIES) {
+              flush();
+            }
+          }
+        };
+    TreeWalk.walk(files::list, tasks, TreeWalk.Node.root(path, attr), target, visitor);
+  }
+
+  private static boolean isReadOnlyCopy(Path directory, Attr source) throws IOException {
+    int mode = LocalAttributes.mode(directory, LinkOption.NOFOLLOW_LINKS);
+    return (mode & OWNER_ALL) != OWNER_ALL && (mode & 0777) == (source.mode() & 0777);
+  }
+
+  /** Creates a directory, or makes an existing one writable until it gets its final mode. */
+  private void prepareDirectory(Path target) throws IOException {
+    if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
+      int mode = LocalAttributes.mode(target);
+      if ((mode & OWNER_ALL) != OWNER_ALL) {
+        LocalAttributes.setMode(target, mode | OWNER_ALL);
       }
+    } else if (Files.isSymbolicLink(target)) {
+      throw new FailedException(
+          target + " is a symbolic link; refusing to copy a directory through it");
+    } else if (Files.exists(target)) {
+      throw new FailedException(
+          target + " is in the way: cannot replace a non-directory with a directory");
+    } else {
       Files.createDirectory(
-          target,
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+          target, PosixFilePermissions.asFileAttribute(LocalAttributes.permissions(OWNER_ALL)));
       changed.add(target.resolveSibling("."));
-    }
-    if (fresh || !typed) { // one that was there may be from a get that was interrupted
-      directories.putIfAbsent(target, attr);
-    }
-    Iterator<MasterReply.Entry> entries = files.list(attr.inode());
-    while (!tasks.stopped() && entries.hasNext()) {
-      MasterReply.Entry e = entries.next();
-      String child = Place.below(path, e.name());
-      tasks.guard(child, () -> entry(e.attr(), child, below(target, e.name()), true, false));
     }
   }
 
@@ -165,18 +209,24 @@ public final class Get implements AutoCloseable {
         || name.equals("..")
         || name.indexOf('/') >= 0
         || name.indexOf('\0') >= 0) {
-      throw new FailedException("'" + name + "' is not a name that a file can have here");
+      throw new FailedException("'" + name + "' is not a valid local file name");
     }
-    return directory.resolve(name);
+    return PathTooLongException.check(directory.resolve(name));
   }
 
   private void link(Attr attr, Path target) throws IOException {
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
-      throw new FailedException(target + " is a directory: a symbolic link cannot take its place");
+      throw new FailedException(target + " is a directory and cannot be overwritten");
     }
     Path fresh = temporary.beside(target);
     try {
-      Files.createSymbolicLink(fresh, Path.of(files.readlink(attr.inode())));
+      String text = files.readlink(attr.inode());
+      if (Path.of(text).toString().equals(text)) {
+        Files.createSymbolicLink(fresh, Path.of(text));
+      } else {
+        Libc.symlink(text, fresh); // Path drops trailing and repeated slashes
+      }
+      LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
       Files.move(
           fresh, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       temporary.finished(fresh);
@@ -215,10 +265,10 @@ public final class Get implements AutoCloseable {
               fresh,
               Set.of(StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW),
               PosixFilePermissions.asFileAttribute(LocalAttributes.permissions(mode | 0600)))) {
-        content(reader, path, out);
-        if (keep) {
+        sparseContent(reader, path, out);
+        if (keep) { // the time first: setting it needs read permission
+          LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
           LocalAttributes.setMode(fresh, attr.mode());
-          LocalAttributes.setModified(fresh, attr.modifiedNs());
         } else if (replaces) {
           LocalAttributes.setMode(fresh, mode);
         }
@@ -250,10 +300,42 @@ public final class Get implements AutoCloseable {
 
   private void content(FileReader reader, String path, WritableByteChannel target)
       throws IOException {
-    long written = reader.transferTo(new CountedTarget(target, progress));
-    if (written != reader.size()) {
+    copyRange(reader, path, new DataRange(0, reader.size()), target);
+  }
+
+  /** Writes only the data ranges into a new, empty file, so that holes stay holes. */
+  private void sparseContent(FileReader reader, String path, FileChannel target)
+      throws IOException {
+    long size = reader.size();
+    long position = 0;
+    List<DataRange> ranges;
+    do {
+      ranges = reader.dataRanges(position, size - position, RANGES_PER_PAGE);
+      for (DataRange range : ranges) {
+        progress.bytes(range.offset() - position);
+        copyRange(reader, path, range, target.position(range.offset()));
+        position = range.end();
+      }
+    } while (ranges.size() == RANGES_PER_PAGE);
+    if (position < size) { // a FileChannel can only be extended by writing
+      target.write(ByteBuffer.allocate(1), size - 1);
+      progress.bytes(size - position);
+    }
+  }
+
+  private void copyRange(
+      FileReader reader, String path, DataRange range, WritableByteChannel target)
+      throws IOException {
+    long written =
+        reader.transferTo(range.offset(), range.length(), new CountedTarget(target, progress));
+    if (written != range.length()) {
       throw new FailedException(
-          path + " has " + reader.size() + " bytes, but only " + written + " came: try again");
+          path
+              + " ended after "
+              + (range.offset() + written)
+              + " of "
+              + reader.size()
+              + " bytes; try again");
     }
   }
 
@@ -277,8 +359,8 @@ public final class Get implements AutoCloseable {
     }
   }
 
-  private static void setAttributes(Path path, Attr attr) throws IOException {
-    LocalAttributes.setModified(path, attr.modifiedNs());
+  private void setAttributes(Path path, Attr attr) throws IOException {
+    LocalAttributes.setModified(path, attr.modifiedNs(), path, progress);
     LocalAttributes.setMode(path, attr.mode());
   }
 

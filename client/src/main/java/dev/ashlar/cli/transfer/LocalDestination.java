@@ -66,12 +66,11 @@ public record LocalDestination(Path path, boolean directory, boolean mustBeDirec
       return target;
     }
     if (Files.isDirectory(target)) {
-      throw new FailedException(target + " is a directory: a file cannot take its place");
+      throw new FailedException(target + " is a directory and cannot be overwritten");
     }
     if (!Files.exists(target)) {
       if (Files.isSymbolicLink(target)) {
-        throw new FailedException(
-            target + " is a symbolic link that leads nowhere: remove it first");
+        throw new FailedException(target + " is a dangling symbolic link: remove it first");
       }
       return target;
     }

@@ -2,10 +2,10 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.posix.Utf8;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
-import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
@@ -15,17 +15,18 @@ import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.util.HashMap;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -45,11 +46,19 @@ public final class Put {
   private final Semaphore large;
   private final Progress progress;
   private final StageOptions stage;
-  private final Map<Long, TreeDirectory> directories = new HashMap<>();
-  private Targets targets = new Targets(List.of());
+  private RemoteTree tree;
 
-  /** What a directory is to be like once everything is in it. */
-  private record TreeDirectory(String path, AttrChange attributes) {}
+  /** A local directory that is being read, and its destination. */
+  private record Level(
+      Path source,
+      DirectoryStream<Path> stream,
+      Iterator<Path> entries,
+      RemoteTree.Directory target,
+      String targetPath,
+      Tasks.Task finish) {}
+
+  /** An explicit stack, because a tree can be deeper than the thread's. */
+  private final Deque<Level> levels = new ArrayDeque<>();
 
   /**
    * @param tasks as many at a time as may be in memory, small files all
@@ -62,12 +71,13 @@ public final class Put {
     this.large = new Semaphore(large);
     this.progress = progress;
     this.stage = stage;
+    this.tree = new RemoteTree(files, tasks, new Targets(List.of()));
   }
 
   /** Copies one stream to a name. */
   public void stream(ReadableByteChannel source, Place place) throws IOException {
-    mustTakeFile(place);
-    write(source, place, stage, true);
+    tree.claim(place);
+    writeStream(source, place, stage);
   }
 
   /**
@@ -75,17 +85,16 @@ public final class Put {
    * and times.
    */
   public void copy(List<String> sources, Destination to, boolean recursive) throws IOException {
-    targets =
-        new Targets(
-            sources.stream().map(s -> Objects.toString(Path.of(s).getFileName(), "")).toList());
+    List<String> names =
+        sources.stream().map(s -> Objects.toString(Path.of(s).getFileName(), "")).toList();
+    tree = new RemoteTree(files, tasks, new Targets(names));
     for (String source : sources) {
       tasks.guard(source, () -> copyOne(source, to, recursive));
+      while (!levels.isEmpty()) {
+        advance(levels.element());
+      }
     }
-    tasks.join();
-    for (Map.Entry<Long, TreeDirectory> d : directories.entrySet()) {
-      tasks.start(d.getValue().path, () -> files.setattr(d.getKey(), d.getValue().attributes));
-    }
-    tasks.join();
+    tree.flush();
   }
 
   private void copyOne(String typed, Destination to, boolean recursive) throws IOException {
@@ -100,7 +109,7 @@ public final class Put {
     }
     if (a.isDirectory()) {
       if (!recursive) {
-        throw new FailedException(source + " is a directory: put -r copies it whole");
+        throw new FailedException(source + " is a directory; use put -r to copy it");
       }
       directoryOperand(source, a, to);
       return;
@@ -112,8 +121,7 @@ public final class Put {
     if (recursive) {
       entry(source, a, place);
     } else {
-      targets.take(place);
-      mustTakeFile(place);
+      tree.claim(place);
       tasks.start(source.toString(), () -> file(source, place, false));
     }
   }
@@ -124,7 +132,8 @@ public final class Put {
     boolean itself = name == null || name.toString().equals(".") || name.toString().equals("..");
     Attr directory = to.directory();
     if (itself && directory != null) {
-      children(source, directory, to.directoryPath(), false);
+      push(
+          source, new RemoteTree.Directory(directory.inode(), false), to.directoryPath(), () -> {});
     } else {
       Place place = to.place() != null ? to.place() : to.forSource(files, name(source));
       directory(source, a, place);
@@ -142,66 +151,64 @@ public final class Put {
     if (a.isDirectory()) {
       directory(source, a, place);
     } else if (a.isSymbolicLink()) {
-      targets.take(place);
-      tasks.start(source.toString(), () -> link(source, place));
+      tree.claim(place);
+      tasks.start(source.toString(), () -> link(source, a, place));
     } else if (a.isRegularFile()) {
-      targets.take(place);
-      mustTakeFile(place);
+      tree.claim(place);
       progress.expect(1, a.size());
       tasks.start(source.toString(), () -> file(source, place, true));
     } else {
       throw new FailedException(
-          source + " is neither a file, a directory nor a symbolic link: left out");
+          source + " was skipped: it is not a regular file, directory or symbolic link");
     }
   }
 
   private void directory(Path source, BasicFileAttributes a, Place place) throws IOException {
-    targets.share(place);
-    Attr existing = place.existing();
-    if (existing != null && !existing.isDirectory()) {
-      throw new FailedException(
-          place.path() + " is in the way: it is not a directory, but " + source + " is");
-    }
-    Attr directory = existing != null ? existing : files.mkdir(place.parent(), place.name(), 0700);
-    // One that was there may be from a put that was interrupted, and still closed to others.
-    directories.putIfAbsent(
-        directory.inode(),
-        new TreeDirectory(
-            place.path(),
-            AttrChange.NONE
-                .mode(LocalAttributes.mode(source))
-                .modifiedNs(LocalAttributes.nanos(a.lastModifiedTime()))));
-    children(source, directory, place.path(), existing == null);
+    int mode = LocalAttributes.mode(source);
+    long modifiedNs = LocalAttributes.modifiedNs(source, a.lastModifiedTime(), progress);
+    RemoteTree.Directory target = tree.openDirectory(place);
+    push(
+        source,
+        target,
+        place.path(),
+        () -> tree.closeDirectory(target, place.path(), mode, modifiedNs));
   }
 
-  /**
-   * @param fresh whether the directory was just made, so that no name in it can be taken
-   */
-  private void children(Path source, Attr directory, String path, boolean fresh)
+  @SuppressWarnings("StreamResourceLeak") // closed by advance
+  private void push(Path source, RemoteTree.Directory target, String targetPath, Tasks.Task finish)
       throws IOException {
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(source)) {
-      for (Path child : entries) {
-        if (tasks.stopped()) {
-          return;
-        }
-        tasks.guard(
-            child.toString(),
-            () -> {
-              String name = name(child);
-              Attr existing = fresh ? null : Destination.existing(files, directory.inode(), name);
-              BasicFileAttributes a =
-                  Files.readAttributes(child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-              entry(
-                  child, a, new Place(directory.inode(), name, Place.below(path, name), existing));
-            });
-      }
+    try {
+      DirectoryStream<Path> stream = Files.newDirectoryStream(source);
+      levels.push(new Level(source, stream, stream.iterator(), target, targetPath, finish));
+    } catch (IOException e) {
+      finish.run(); // an unreadable directory still gets its mode and time
+      throw e;
     }
   }
 
-  private static void mustTakeFile(Place place) throws IOException {
-    if (place.existing() != null && place.existing().isDirectory()) {
-      throw new FailedException(place.path() + " is a directory: a file cannot take its place");
+  /** Copies the next entry of the innermost directory, or finishes that directory. */
+  private void advance(Level level) {
+    String label = level.source.toString();
+    try {
+      if (!tasks.stopped() && level.entries.hasNext()) {
+        Path child = level.entries.next();
+        tasks.guard(child.toString(), () -> child(level, child));
+        return;
+      }
+    } catch (DirectoryIteratorException e) {
+      tasks.failed(label, Objects.requireNonNull(e.getCause()));
     }
+    levels.pop();
+    tasks.guard(label, level.stream::close);
+    tasks.guard(label, level.finish);
+  }
+
+  private void child(Level parent, Path child) throws IOException {
+    String name = name(PathTooLongException.check(child));
+    entry(
+        child,
+        Files.readAttributes(child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS),
+        tree.child(parent.target, name, Place.below(parent.targetPath, name)));
   }
 
   private void file(Path source, Place place, boolean keep) throws IOException {
@@ -219,38 +226,51 @@ public final class Put {
   }
 
   private void contents(Path source, Place place, boolean keep) throws IOException {
-    try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ)) {
-      BasicFileAttributes a = Files.readAttributes(source, BasicFileAttributes.class);
-      long size = a.isRegularFile() ? a.size() : -1;
-      if (!keep) {
-        progress.expect(1, Math.max(0, size));
-      }
-      StageOptions options = stage.withMode(LocalAttributes.mode(source)).withExpectedSize(size);
-      if (keep) {
-        options = options.withModified(LocalAttributes.nanos(a.lastModifiedTime()));
-      }
+    SourceFile.Stat stat = SourceFile.Stat.of(source);
+    if (!keep) {
+      progress.expect(1, stat.size());
+    }
+    if (stat.regular()) {
       try {
-        write(in, place, options, !a.isRegularFile());
+        writeFile(source, stat, place, keep);
       } catch (AshlarException e) {
-        boolean dropped = e.code() == ErrorCode.CONFLICT || e.code() == ErrorCode.LEASE_LOST;
-        if (!dropped || !a.isRegularFile()) {
+        if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.LEASE_LOST) {
           throw e;
         }
-        // Disks went while it was written, or the masters stood still for so long that they closed
-        // its lease: nothing was published, and what it was read from is still here.
-        write(in.position(0), place, options, false);
+        // Disks failed or the lease expired. Nothing was published, so the file is read again.
+        writeFile(source, stat, place, keep);
+      }
+    } else {
+      try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ)) {
+        writeStream(in, place, stage.withMode(stat.mode()));
       }
     }
     progress.file();
   }
 
-  private void write(ReadableByteChannel in, Place place, StageOptions options, boolean pipe)
+  private void writeFile(Path source, SourceFile.Stat stat, Place place, boolean keep)
+      throws IOException {
+    StageOptions options = stage.withMode(stat.mode()).withExpectedSize(stat.size());
+    if (keep) {
+      options = options.withModified(LocalAttributes.modifiedNs(source, stat.modified(), progress));
+    }
+    try (SourceFile in = new SourceFile(source, stat);
+        FileWriter writer = files.stage(place.parent(), place.name(), options)) {
+      boolean grew = in.copyTo(writer, progress);
+      Attr stored = writer.commit();
+      tree.ensureModified(stored, options);
+      if (grew) {
+        progress.warn(
+            source + " grew while it was being read; stored its first " + stored.size() + " bytes");
+      }
+    }
+  }
+
+  private void writeStream(ReadableByteChannel in, Place place, StageOptions options)
       throws IOException {
     try (FileWriter writer = files.stage(place.parent(), place.name(), options)) {
-      writer.transferFrom(new CountedSource(in, progress));
-      if (pipe) {
-        awaitSignal(place);
-      }
+      writer.transferFrom(new CountedSource(in, progress, null));
+      awaitSignal(place);
       var _ = writer.commit();
     }
   }
@@ -264,33 +284,9 @@ public final class Put {
     }
   }
 
-  private void link(Path source, Place place) throws IOException {
-    String target = text(Files.readSymbolicLink(source), "The target of the link " + source);
-    Attr existing = place.existing();
-    if (existing == null) {
-      files.symlink(place.parent(), place.name(), target);
-      return;
-    }
-    if (existing.isDirectory()) {
-      throw new FailedException(
-          place.path() + " is a directory: a symbolic link cannot take its place");
-    }
-    String temporary = ".ashlar-" + UUID.randomUUID();
-    files.symlink(place.parent(), temporary, target);
-    try {
-      files.rename(place.parent(), temporary, place.parent(), place.name(), false);
-    } catch (IOException e) {
-      removeQuietly(place.parent(), temporary, e);
-      throw e;
-    }
-  }
-
-  private void removeQuietly(long parent, String name, IOException reason) {
-    try {
-      files.unlink(parent, name);
-    } catch (IOException e) {
-      reason.addSuppressed(e);
-    }
+  private void link(Path source, BasicFileAttributes a, Place place) throws IOException {
+    String target = text(Files.readSymbolicLink(source), "The link target");
+    tree.symlink(place, target, LocalAttributes.modifiedNs(source, a.lastModifiedTime(), progress));
   }
 
   /**
@@ -301,17 +297,15 @@ public final class Put {
   private static String name(Path source) throws IOException {
     @Nullable Path last = source.toAbsolutePath().normalize().getFileName();
     if (last == null) {
-      throw new FailedException(source + " has no name to give: name the target itself");
+      throw new FailedException(source + " has no file name: specify the full target path");
     }
-    return text(last, "The name of " + source);
+    return text(last, "The name");
   }
 
-  /** A local path as the cluster keeps it. Bytes that are not UTF-8 were lost when it was read. */
   private static String text(Path path, String what) throws IOException {
-    String text = path.toString();
-    if (text.indexOf('\uFFFD') >= 0) {
-      throw new FailedException(what + " is not UTF-8: rename it first");
+    if (!Utf8.isValid(path)) {
+      throw new FailedException(what + " is not UTF-8, so the entry was skipped; convert it first");
     }
-    return text;
+    return path.toString();
   }
 }

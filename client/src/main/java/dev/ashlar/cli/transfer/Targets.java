@@ -69,6 +69,8 @@ public final class Targets {
 
   private static FailedException met(String path) {
     return new FailedException(
-        "Another source goes to " + path + " already and would be replaced: choose another target");
+        "Another source already uses the target "
+            + path
+            + " and would be overwritten: choose another target");
   }
 }

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.FileSystemException;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,8 @@ public final class Tasks {
   private final Semaphore free;
   private final Consumer<String> complaints;
   private final AtomicLong failures = new AtomicLong();
-  private volatile boolean stopped;
+  private final AtomicBoolean stopped = new AtomicBoolean();
+  private final AtomicBoolean pathLimitReported = new AtomicBoolean();
 
   /** One piece. */
   @FunctionalInterface
@@ -46,7 +48,7 @@ public final class Tasks {
     acquire(1);
     boolean started = false;
     try {
-      if (!stopped) {
+      if (!stopped()) {
         Thread.ofVirtual()
             .name("transfer")
             .start(() -> {
@@ -83,14 +85,16 @@ public final class Tasks {
   /** A piece failed. */
   public void failed(String label, Throwable failure) {
     Throwable e = Program.unwrap(failure);
-    if (hopeless(e)) {
-      if (stopped) {
-        failures.incrementAndGet();
-        return; // said once
-      }
-      stopped = true;
-    }
     failures.incrementAndGet();
+    if (e instanceof PathTooLongException) {
+      if (!pathLimitReported.getAndSet(true)) {
+        complaints.accept(Program.explain(e));
+      }
+      return;
+    }
+    if (hopeless(e) && stopped.getAndSet(true)) {
+      return; // already reported
+    }
     String sentence = Program.explain(e);
     complaints.accept(
         label.isEmpty() || sentence.startsWith(label) ? sentence : label + ": " + sentence);
@@ -137,7 +141,7 @@ public final class Tasks {
 
   /** Whether the job was given up. */
   public boolean stopped() {
-    return stopped;
+    return stopped.get();
   }
 
   public long failures() {

@@ -21,10 +21,9 @@ final class TemporaryFiles implements AutoCloseable {
   }
 
   /** A name beside a target, not yet taken. */
-  Path beside(Path target) {
-    Path directory = target.toAbsolutePath().getParent();
-    String name = ".ashlar-" + UUID.randomUUID() + ".part";
-    Path file = directory == null ? Path.of(name) : directory.resolve(name);
+  Path beside(Path target) throws IOException {
+    Path file =
+        PathTooLongException.check(target.resolveSibling(".ashlar-" + UUID.randomUUID() + ".part"));
     unfinished.add(file);
     return file;
   }

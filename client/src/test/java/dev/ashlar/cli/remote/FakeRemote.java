@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -20,9 +21,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +39,7 @@ public final class FakeRemote implements RemoteFiles {
   private long next = Attr.ROOT;
   private @Nullable Meanwhile meanwhile;
   private @Nullable Meanwhile beforeRmdir;
+  private final AtomicReference<Meanwhile> duringWrite = new AtomicReference<>();
 
   /** What somebody else does. */
   @FunctionalInterface
@@ -65,6 +69,11 @@ public final class FakeRemote implements RemoteFiles {
   /** This happens before the next directory is removed. */
   public synchronized void beforeRmdir(Meanwhile action) {
     beforeRmdir = action;
+  }
+
+  /** Runs once, after a writer has read its first 1000 bytes. */
+  public void duringWrite(Meanwhile action) {
+    duringWrite.set(action);
   }
 
   /** One more name for what is there. */
@@ -127,6 +136,14 @@ public final class FakeRemote implements RemoteFiles {
     return walk(Attr.ROOT, path, followLast, 0);
   }
 
+  private long parentOf(long directory) {
+    return nodes.values().stream()
+        .filter(n -> n.entries.containsValue(directory))
+        .mapToLong(n -> n.attr.inode())
+        .findAny()
+        .orElse(Attr.ROOT);
+  }
+
   private MasterReply.Resolved walk(long from, String path, boolean followLast, int links)
       throws AshlarException {
     if (links > LINK_LIMIT) {
@@ -140,6 +157,10 @@ public final class FakeRemote implements RemoteFiles {
     long parent = 0;
     String last = "";
     for (int i = 0; i < names.length; i++) {
+      if (names[i].equals("..")) {
+        at = parentOf(at);
+        continue;
+      }
       Node n = child(at, names[i]);
       parent = at;
       last = names[i];
@@ -237,6 +258,29 @@ public final class FakeRemote implements RemoteFiles {
   }
 
   @Override
+  public synchronized Attr cloneFile(long source, long parent, String name, StageOptions options)
+      throws AshlarException {
+    Writer writer = new Writer(parent, name, options);
+    writer.bytes.writeBytes(node(source).content);
+    return writer.commit();
+  }
+
+  @Override
+  public Attr setPolicy(long file, String policy) {
+    throw new UnsupportedOperationException("Policies are tested on a real cluster");
+  }
+
+  @Override
+  public void reencode(List<Long> inodes, String policy, ProgressListener progress) {
+    inodes.forEach(inode -> setPolicy(inode, policy));
+  }
+
+  @Override
+  public void setDirectoryPolicy(long directory, String policy) {
+    setPolicy(directory, policy);
+  }
+
+  @Override
   public FileWriter stage(long parent, String name, StageOptions options) {
     return new Writer(parent, name, options);
   }
@@ -298,11 +342,13 @@ public final class FakeRemote implements RemoteFiles {
     @Override
     public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
       ByteBuffer buffer = ByteBuffer.allocate(1000);
-      while (source.read(buffer) >= 0) {
-        write(buffer.flip());
-        buffer.clear();
+      long taken = 0;
+      while (taken < limit
+          && source.read(buffer.clear().limit((int) Math.min(1000, limit - taken))) >= 0) {
+        taken += write(buffer.flip());
+        happens(duringWrite.getAndSet(null));
       }
-      return bytes.size();
+      return taken;
     }
 
     @Override

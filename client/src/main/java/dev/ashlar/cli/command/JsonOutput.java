@@ -1,0 +1,53 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
+import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import org.apache.commons.cli.Option;
+import org.jspecify.annotations.Nullable;
+
+/** The --json output that ls, stat and du share. */
+final class JsonOutput {
+  private JsonOutput() {}
+
+  static Option option() {
+    return Opt.flag("json", "print a JSON array");
+  }
+
+  /** Starts the array, or returns null if --json was not given. */
+  static Json.@Nullable ArrayWriter open(Invocation in) throws IOException {
+    return in.has("json") ? new Json.ArrayWriter(in.terminal().out()) : null;
+  }
+
+  /**
+   * The fields of an entry. Times are ISO 8601 text, because many parsers round 64-bit numbers.
+   *
+   * @param path a normalized path
+   * @param target the target of a symbolic link, else null
+   */
+  static Map<String, @Nullable Object> entry(String path, Attr attr, @Nullable String target) {
+    Map<String, @Nullable Object> fields = new LinkedHashMap<>();
+    fields.put("path", path);
+    fields.put("name", Paths.name(path));
+    fields.put("type", attr.type().name().toLowerCase(Locale.ROOT));
+    fields.put("size", attr.size());
+    fields.put("mode", "%04o".formatted(attr.mode()));
+    fields.put("uid", Integer.toUnsignedLong(attr.uid()));
+    fields.put("gid", Integer.toUnsignedLong(attr.gid()));
+    fields.put("links", attr.links());
+    fields.put("inode", attr.inode());
+    fields.put("version", attr.version());
+    fields.put("accessed", Instant.EPOCH.plusNanos(attr.accessedNs()).toString());
+    fields.put("modified", Instant.EPOCH.plusNanos(attr.modifiedNs()).toString());
+    fields.put("changed", Instant.EPOCH.plusNanos(attr.changedNs()).toString());
+    fields.put("policy", attr.policy().isEmpty() ? null : attr.policy());
+    fields.put("target", target);
+    return fields;
+  }
+}

@@ -1,0 +1,203 @@
+package dev.ashlar.cli.transfer;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.remote.Destination;
+import dev.ashlar.cli.remote.Place;
+import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.client.Paths;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import java.io.IOException;
+import java.util.List;
+
+/** Clones files and trees within the cluster. For one thread; {@link Tasks} clone the files. */
+public final class Copy {
+  private final RemoteFiles files;
+  private final Tasks tasks;
+  private final Progress progress;
+  private final List<String> sources;
+  private final boolean recursive;
+  private final boolean replace;
+  private final RemoteTree tree;
+
+  /**
+   * @param recursive whether to copy directories and preserve symbolic links and times
+   * @param replace whether existing files are replaced
+   */
+  public Copy(
+      RemoteFiles files,
+      Tasks tasks,
+      Progress progress,
+      List<String> sources,
+      boolean recursive,
+      boolean replace) {
+    this.files = files;
+    this.tasks = tasks;
+    this.progress = progress;
+    this.sources = sources;
+    this.recursive = recursive;
+    this.replace = replace;
+    tree = new RemoteTree(files, tasks, new Targets(sources.stream().map(Copy::name).toList()));
+  }
+
+  /** Copies all sources and waits for the result. */
+  public void to(Destination destination) throws IOException {
+    for (String source : sources) {
+      if (!tasks.stopped()) {
+        tasks.guard(source, () -> operand(source, destination));
+      }
+    }
+    tree.flush();
+  }
+
+  /** The name of the copy in a directory; empty if the operand means a directory's content. */
+  private static String name(String source) {
+    String name = Paths.name(source.replaceAll("/+$", ""));
+    return name.equals(".") || name.equals("..") ? "" : name;
+  }
+
+  private void operand(String source, Destination to) throws IOException {
+    String path = Paths.normalize(source);
+    boolean slash = Paths.meansDirectory(source);
+    Attr attr = files.resolve(path, !recursive || slash).attr();
+    if (attr.isDirectory()) {
+      if (!recursive) {
+        throw new FailedException(path + " is a directory; use cp -r to copy it");
+      }
+      directory(TreeWalk.Node.root(path, attr), name(source), to);
+    } else if (slash) {
+      throw new FailedException(path + " is not a directory");
+    } else if (to.mustBeDirectory() && to.place() != null) {
+      throw new FailedException("There is no directory " + to.place().path());
+    } else {
+      leaf(path, attr, to.forSource(files, name(source)));
+    }
+  }
+
+  private void directory(TreeWalk.Node source, String name, Destination to) throws IOException {
+    requireOutside(
+        source, to.place() == null ? to.directoryPath() : Paths.parent(to.place().path()));
+    Attr into = to.directory();
+    if (name.isEmpty() && into != null) {
+      RemoteTree.Directory target = new RemoteTree.Directory(into.inode(), false);
+      TreeWalk.walk(
+          files::list, tasks, source, target, new Cloner(source, to.directoryPath(), false));
+    } else {
+      Place place = to.forSource(files, name);
+      Cloner cloner = new Cloner(source, place.path(), true);
+      TreeWalk.walk(files::list, tasks, source, cloner.open(source.attr(), place), cloner);
+    }
+  }
+
+  /** Compares inodes up to the root, because either path may contain symbolic links. */
+  private void requireOutside(TreeWalk.Node source, String directory) throws IOException {
+    for (String path = directory; ; path += "/..") {
+      MasterReply.Resolved ancestor = files.resolve(path, true);
+      if (ancestor.attr().inode() == source.attr().inode()) {
+        throw intoItself(source);
+      }
+      if (ancestor.attr().inode() == Attr.ROOT) {
+        return;
+      }
+    }
+  }
+
+  private static FailedException intoItself(TreeWalk.Node source) {
+    return new FailedException(source.path() + " cannot be copied into itself");
+  }
+
+  private void leaf(String path, Attr attr, Place place) throws IOException {
+    if (place.holds(files, path, attr)) {
+      throw new FailedException(path + " and " + place.path() + " are the same file");
+    }
+    if (place.existing() != null && !replace) {
+      throw new FailedException(place.path() + " already exists");
+    }
+    tree.claim(place);
+    if (attr.type() == FileType.SYMLINK) {
+      tasks.start(path, () -> tree.symlink(place, files.readlink(attr.inode()), attr.modifiedNs()));
+    } else {
+      progress.expect(1, attr.size());
+      tasks.start(path, () -> file(path, attr, place));
+    }
+  }
+
+  private void file(String path, Attr listed, Place place) throws IOException {
+    try {
+      cloneFile(listed, place);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
+    }
+    progress.bytes(listed.size());
+    progress.file();
+  }
+
+  private void cloneFile(Attr source, Place place) throws IOException {
+    StageOptions options =
+        StageOptions.DEFAULT
+            .withMode(
+                source.mode() & 01777) // the copy has a new owner, so it loses the set-id bits
+            .withReplace(replace)
+            .withModified(recursive ? source.modifiedNs() : StageOptions.NOW);
+    tree.ensureModified(
+        files.cloneFile(source.inode(), place.parent(), place.name(), options), options);
+  }
+
+  /** Copies everything below one source directory. */
+  private final class Cloner implements TreeWalk.Visitor<RemoteTree.Directory> {
+    private final TreeWalk.Node root;
+    private final String targetPath;
+    private final boolean copyRootAttributes;
+
+    Cloner(TreeWalk.Node root, String targetPath, boolean copyRootAttributes) {
+      this.root = root;
+      this.targetPath = targetPath;
+      this.copyRootAttributes = copyRootAttributes;
+    }
+
+    RemoteTree.Directory open(Attr source, Place place) throws IOException {
+      RemoteTree.Directory target = tree.openDirectory(place);
+      if (target.inode() == root.attr().inode()) {
+        throw intoItself(root);
+      }
+      if (target.created() && !source.policy().isEmpty()) {
+        files.setDirectoryPolicy(target.inode(), source.policy());
+      }
+      return target;
+    }
+
+    private Place place(TreeWalk.Node source, RemoteTree.Directory parent) throws IOException {
+      String relative = source.path().substring(root.path().length() + 1);
+      return tree.child(parent, source.name(), Place.below(targetPath, relative));
+    }
+
+    @Override
+    public RemoteTree.Directory enter(TreeWalk.Node directory, RemoteTree.Directory parent)
+        throws IOException {
+      return open(directory.attr(), place(directory, parent));
+    }
+
+    @Override
+    public void entry(TreeWalk.Node entry, RemoteTree.Directory parent) throws IOException {
+      if (!entry.attr().isDirectory()) {
+        leaf(entry.path(), entry.attr(), place(entry, parent));
+      }
+    }
+
+    @Override
+    public void leave(TreeWalk.Node directory, RemoteTree.Directory target) throws IOException {
+      Attr attr = directory.attr();
+      if (copyRootAttributes || attr.inode() != root.attr().inode()) {
+        tree.closeDirectory(target, directory.path(), attr.mode(), attr.modifiedNs());
+      }
+    }
+  }
+}

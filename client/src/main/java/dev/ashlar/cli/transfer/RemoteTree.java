@@ -1,0 +1,122 @@
+package dev.ashlar.cli.transfer;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.remote.Destination;
+import dev.ashlar.cli.remote.Place;
+import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Builds the destination tree of put and cp. New directories stay private until their content is
+ * complete; then they get their mode and time. For one thread.
+ */
+final class RemoteTree {
+  private static final int MAX_PENDING_DIRECTORIES = 2048;
+
+  /**
+   * A destination directory.
+   *
+   * @param created whether this copy created it, so that its names need no lookup
+   */
+  record Directory(long inode, boolean created) {}
+
+  private record Pending(String path, AttrChange attributes) {}
+
+  private final RemoteFiles files;
+  private final Tasks tasks;
+  private final Targets targets;
+  private final Map<Long, Pending> pending = new HashMap<>();
+
+  RemoteTree(RemoteFiles files, Tasks tasks, Targets targets) {
+    this.files = files;
+    this.tasks = tasks;
+    this.targets = targets;
+  }
+
+  /** Looks up a name in a destination directory; {@code path} names the result in messages. */
+  Place child(Directory parent, String name, String path) throws IOException {
+    Attr existing = parent.created ? null : Destination.existing(files, parent.inode, name);
+    return new Place(parent.inode, name, path, existing);
+  }
+
+  /** Creates a directory or merges into an existing one. Never follows a symbolic link. */
+  Directory openDirectory(Place place) throws IOException {
+    targets.share(place);
+    Attr existing = place.existing();
+    if (existing == null) {
+      return new Directory(files.mkdir(place.parent(), place.name(), 0700).inode(), true);
+    }
+    if (!existing.isDirectory()) {
+      throw new FailedException(
+          place.path() + " is in the way: cannot replace a non-directory with a directory");
+    }
+    return new Directory(existing.inode(), false);
+  }
+
+  /** Call after all tasks that write into the directory have been started. */
+  void closeDirectory(Directory directory, String path, int mode, long modifiedNs)
+      throws IOException {
+    pending.put(
+        directory.inode, new Pending(path, AttrChange.NONE.mode(mode).modifiedNs(modifiedNs)));
+    if (pending.size() >= MAX_PENDING_DIRECTORIES) {
+      flush();
+    }
+  }
+
+  /** Waits for all tasks, then sets the attributes of the closed directories. */
+  void flush() throws IOException {
+    tasks.join();
+    for (Map.Entry<Long, Pending> entry : pending.entrySet()) {
+      Pending directory = entry.getValue();
+      tasks.start(directory.path, () -> files.setattr(entry.getKey(), directory.attributes));
+    }
+    tasks.join();
+    pending.clear();
+  }
+
+  /** Reserves a name for a file or symbolic link. */
+  void claim(Place place) throws IOException {
+    targets.take(place);
+    if (place.existing() != null && place.existing().isDirectory()) {
+      throw new FailedException(place.path() + " is a directory and cannot be overwritten");
+    }
+  }
+
+  /** Corrects a new file's time, because a commit cannot express time zero. Thread-safe. */
+  void ensureModified(Attr committed, StageOptions options) throws IOException {
+    if (options.modifiedNs() == 0 && committed.modifiedNs() != 0) {
+      files.setattr(committed.inode(), AttrChange.NONE.modifiedNs(0));
+    }
+  }
+
+  /** Creates a symbolic link at a claimed name, replacing any file atomically. Thread-safe. */
+  void symlink(Place place, String target, long modifiedNs) throws IOException {
+    Attr link =
+        place.existing() == null
+            ? files.symlink(place.parent(), place.name(), target)
+            : replaceWithLink(place, target);
+    files.setattr(link.inode(), AttrChange.NONE.modifiedNs(modifiedNs));
+  }
+
+  private Attr replaceWithLink(Place place, String target) throws IOException {
+    String temporary = ".ashlar-" + UUID.randomUUID();
+    Attr link = files.symlink(place.parent(), temporary, target);
+    try {
+      files.rename(place.parent(), temporary, place.parent(), place.name(), false);
+      return link;
+    } catch (IOException e) {
+      try {
+        files.unlink(place.parent(), temporary);
+      } catch (IOException cleanup) {
+        e.addSuppressed(cleanup);
+      }
+      throw e;
+    }
+  }
+}
