@@ -52,6 +52,7 @@ final class Workload implements AutoCloseable {
       clients.add(new StormWorker(masters, "/storm-" + i, random.nextLong(), answered, true));
     }
     clients.add(new AppendWorker(masters, "/append", random.nextLong(), answered));
+    clients.add(new OverwriteWorker(masters, "/overwrite", random.nextLong(), answered));
     Replaced file = new Replaced();
     for (int i = 0; i <= READERS; i++) {
       clients.add(
