@@ -11,7 +11,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,9 +24,11 @@ final class Backlog {
   private final Map<Long, NavigableMap<Rank, RebuildTask>> queues = new HashMap<>();
   private final Map<BlockKey, Place> places = new HashMap<>();
 
-  private record Rank(int spare, long sinceNs, BlockKey block) implements Comparable<Rank> {
+  private record Rank(Purpose purpose, int spare, long sinceNs, BlockKey block)
+      implements Comparable<Rank> {
     private static final Comparator<Rank> ORDER =
-        Comparator.comparingInt(Rank::spare)
+        Comparator.comparing(Rank::purpose)
+            .thenComparingInt(Rank::spare)
             .thenComparingLong(Rank::sinceNs)
             .thenComparing(Rank::block);
 
@@ -46,17 +48,13 @@ final class Backlog {
     this.limit = limit;
   }
 
-  boolean isEmpty() {
-    return places.isEmpty();
-  }
-
   /**
    * @param spare blocks that the chunk can still lose
    * @param sinceNs when its group became troubled
    */
   void add(RebuildTask task, int spare, long sinceNs) {
     remove(task.block());
-    Place place = new Place(task.disk(), new Rank(spare, sinceNs, task.block()));
+    Place place = new Place(task.disk(), new Rank(task.purpose(), spare, sinceNs, task.block()));
     places.put(task.block(), place);
     queues.computeIfAbsent(place.disk, d -> new TreeMap<>()).put(place.rank, task);
     if (places.size() > limit) {
@@ -66,7 +64,7 @@ final class Backlog {
     }
   }
 
-  private void remove(BlockKey block) {
+  void remove(BlockKey block) {
     Place place = places.remove(block);
     if (place != null) {
       NavigableMap<Rank, RebuildTask> queue = queue(place.disk);
@@ -87,7 +85,8 @@ final class Backlog {
    * @param now a task as it is by now, null if it is not needed any more
    * @param room see {@link HealingPlanner#plan}
    */
-  List<RebuildTask> take(Function<RebuildTask, @Nullable RebuildTask> now, LongPredicate room) {
+  List<RebuildTask> take(
+      Function<RebuildTask, @Nullable RebuildTask> now, Predicate<RebuildTask> room) {
     List<RebuildTask> taken = new ArrayList<>();
     TreeMap<Rank, Long> heads = new TreeMap<>();
     queues.forEach((disk, queue) -> heads.put(queue.firstKey(), disk));
@@ -95,7 +94,7 @@ final class Backlog {
       long disk = heads.pollFirstEntry().getValue();
       RebuildTask found = queue(disk).firstEntry().getValue();
       RebuildTask task = now.apply(found);
-      if (task != null && !room.test(task.disk())) {
+      if (task != null && !room.test(task)) {
         continue; // nor for the others in this queue
       }
       remove(found.block());

@@ -2,6 +2,7 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.ReplacementState;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.BlockKey;
@@ -56,7 +57,7 @@ public record ChunkHealth(
       // A block that can be read, but not where it should be, is copied if it cannot be made.
       boolean makeable = Chunks.has(available, i) || sources >= g.policy.k();
       doable |= makeable && canRebuild(row, g, i, last) ? bit : 0;
-      urgent |= last && !Chunks.has(available, i) ? bit : 0;
+      urgent |= last && !Chunks.has(available, i) && !g.excused(g.group.target(i)) ? bit : 0;
       // What is on a lost disk is not kept by waiting for it; if it returns, see Judgement#spare.
       boolean onlyThere =
           Chunks.has(row.onReplacement(), i)
@@ -100,7 +101,7 @@ public record ChunkHealth(
     if (g.targetIsReplacement(i)) {
       return Chunks.has(row.onReplacement(), i) ? g.replacement(i).gone() : wanted(row, g, i, last);
     }
-    return Chunks.has(row.missing(), i) || g.member(i).gone() || last && !g.member(i).readable();
+    return Chunks.has(row.missing(), i) || g.member(i).gone() || last && g.memberAbsent(i);
   }
 
   private static boolean canRebuild(ChunkRow row, GroupHealth g, int i, boolean last) {
@@ -113,10 +114,10 @@ public record ChunkHealth(
   }
 
   private static boolean wanted(ChunkRow row, GroupHealth g, int i, boolean last) {
-    return Chunks.has(g.group.moving(), i)
+    return g.state(i) == ReplacementState.MOVING
         || Chunks.has(row.missing(), i)
         || g.member(i).gone()
-        || last && !g.member(i).readable();
+        || last && g.memberAbsent(i);
   }
 
   /** Whether the chunk cannot do without any further copy of this block. */
@@ -152,7 +153,7 @@ public record ChunkHealth(
   /**
    * @param turn see {@link GroupHealth#old}
    */
-  RebuildTask task(GroupHealth g, int index, long turn) {
+  RebuildTask task(GroupHealth g, int index, long turn, Purpose ofSlot) {
     long[] sources = new long[g.policy.width()];
     for (int i = 0; i < sources.length; i++) {
       if (Chunks.has(available, i)) {
@@ -171,6 +172,12 @@ public record ChunkHealth(
         sources,
         row.roots(),
         left,
-        BlockLayout.blockLength(g.policy, row.storedLength(), index));
+        BlockLayout.blockLength(g.policy, row.storedLength(), index),
+        purpose(index, ofSlot));
+  }
+
+  /** An unavailable block is rebuilt, whatever the reason for moving its slot. */
+  Purpose purpose(int index, Purpose ofSlot) {
+    return Chunks.has(available, index) ? ofSlot : Purpose.REBUILD;
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.master.healing;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.ReplacementState;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
@@ -12,6 +13,7 @@ import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 
 /** A group with the state of its disks at one moment. */
@@ -22,24 +24,55 @@ public final class GroupHealth {
   private final List<Health> members = new ArrayList<>();
   private final List<Health> replacements = new ArrayList<>();
   private final ClusterView view;
+  private final LongPredicate inMaintenance;
 
   /** What, once changed, makes earlier findings about the group's chunks worthless. */
-  record Signature(long epoch, List<Health> members, List<Health> replacements) {}
+  record Signature(
+      long epoch, List<Health> members, List<Health> replacements, List<Boolean> maintenance) {}
 
   public GroupHealth(GroupRow group, GroupCounts counts, ClusterView view) {
+    this(group, counts, view, _ -> false);
+  }
+
+  GroupHealth(GroupRow group, GroupCounts counts, ClusterView view, LongPredicate inMaintenance) {
+    this.inMaintenance = inMaintenance;
     this.group = group;
     this.counts = counts;
     this.view = view;
     policy = Policies.of(group.policy());
     for (int i = 0; i < group.members().length; i++) {
-      members.add(view.disk(group.members()[i]).health());
+      members.add(health(group.members()[i]));
       replacements.add(
-          group.replacements()[i] == 0 ? Health.LOST : view.disk(group.replacements()[i]).health());
+          group.replacements()[i] == 0 ? Health.LOST : health(group.replacements()[i]));
     }
   }
 
+  /** A disk in maintenance is expected back however long it has been silent. */
+  private Health health(long disk) {
+    Health health = view.disk(disk).health();
+    return health == Health.DOWN && inMaintenance.test(disk) ? Health.SUSPECT : health;
+  }
+
   Signature signature() {
-    return new Signature(group.epoch(), members, replacements);
+    return new Signature(
+        group.epoch(),
+        members,
+        replacements,
+        Arrays.stream(group.members()).mapToObj(inMaintenance::test).toList());
+  }
+
+  ReplacementState state(int index) {
+    return ReplacementState.of(group, index);
+  }
+
+  /** Whether the disk is absent because its server is in maintenance. */
+  boolean excused(long disk) {
+    return health(disk) == Health.SUSPECT && inMaintenance.test(disk);
+  }
+
+  /** Whether the member is unavailable for any reason other than maintenance. */
+  boolean memberAbsent(int index) {
+    return !member(index).readable() && !excused(group.members()[index]);
   }
 
   Health member(int index) {

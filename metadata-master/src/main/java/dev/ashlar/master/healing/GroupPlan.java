@@ -2,184 +2,220 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.ReplacementState;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.Reports;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.LongPredicate;
 
-/**
- * Decides about the replacements of one group.
- *
- * <ul>
- *   <li>member gone, or silent while a chunk is at its last tolerated loss: start a replacement,
- *       crowded if no domain is free;
- *   <li>member lacks blocks and has no room to have them rebuilt: move all of its blocks to a disk
- *       that has room for all;
- *   <li>everything is on the replacement: finish;
- *   <li>a member that was silent is back before that: cancel (in two steps, if the replacement has
- *       blocks that the member does not: see {@link LogCommand.CancelReplacement});
- *   <li>the replacement itself is gone or full: drop it, unless a chunk cannot be decoded without
- *       what is on it. If it is gone and there is another disk, that chunk has to wait for it
- *       alone.
- * </ul>
- */
+/** Decides the next {@link ReplacementState} transition for each slot of one placement group. */
 final class GroupPlan {
   private final GroupHealth g;
+  private final GroupScan scan;
   private final Placement placement;
-  private final long urgent;
-  private final long kept;
-  private final boolean scanned;
+  private final boolean settled;
+  private final LongPredicate beingWritten;
   private final List<LogCommand> commands = new ArrayList<>();
+
+  /** The group after the commands so far. */
   private GroupRow row;
+
   private boolean dropped;
 
   /**
-   * @param urgent see {@link ChunkHealth#urgent}, over all chunks seen so far
-   * @param kept see {@link ChunkHealth#kept}, over all chunks seen so far
-   * @param scanned whether all chunks of the group have been looked at since it last changed
+   * @param settled whether the leader has served long enough for silence to mean absence
+   * @param beingWritten whether a disk has uncommitted blocks of this group that are worth waiting
+   *     for
    */
-  GroupPlan(GroupHealth g, Placement placement, long urgent, long kept, boolean scanned) {
+  GroupPlan(
+      GroupHealth g,
+      GroupScan scan,
+      Placement placement,
+      boolean settled,
+      LongPredicate beingWritten) {
     this.g = g;
+    this.scan = scan;
     this.placement = placement;
-    this.urgent = urgent;
-    this.kept = kept;
-    this.scanned = scanned;
+    this.settled = settled;
+    this.beingWritten = beingWritten;
     row = g.group;
   }
 
   /** Commands to be proposed in this order: each expects the epoch that the one before it makes. */
   List<LogCommand> commands() {
     for (int i = 0; i < g.policy.width(); i++) {
-      if (g.replacing(i)) {
-        replacing(i);
-      } else if (mustReplace(i)) {
-        // What a disk that failed comes back with was not looked at, and it may fail again: its
-        // return cancels nothing, but saves reading from the others.
-        start(i, g.member(i) == Health.LOST);
-      } else if (mustMove(i)) {
-        start(i, true);
+      switch (g.state(i)) {
+        case NONE -> withoutReplacement(i);
+        case STAND_IN -> standingIn(i);
+        case MOVING -> moving(i);
+        case RETURNING -> returning(i);
       }
     }
     return commands;
   }
 
-  private boolean mustReplace(int i) {
-    return g.member(i).gone() || !g.member(i).readable() && Chunks.has(urgent, i);
-  }
-
-  /** The member lacks blocks and has no room for them: another disk takes its place. */
-  private boolean mustMove(int i) {
-    return g.member(i).readable() && !g.targetWritable(i) && g.counts.missing()[i] > 0;
-  }
-
-  private void start(int i, boolean moving) {
-    OptionalLong roomy = placement.replacement(row, i, bytes());
-    OptionalLong disk =
-        roomy.isPresent() || !mustReplace(i) ? roomy : placement.replacement(row, i, 0);
-    if (disk.isPresent()) {
-      long[] replacements = row.replacements().clone();
-      replacements[i] = disk.getAsLong();
-      placement.promise(disk.getAsLong(), bytes());
-      emit(
-          new LogCommand.StartReplacement(row.id(), row.epoch(), i, disk.getAsLong(), moving),
-          replacements);
+  private void withoutReplacement(int i) {
+    if (mustReplace(i)) {
+      start(i, afterAbsence(i));
+    } else if (mustMove(i)) {
+      start(i, ReplacementState.MOVING);
     }
   }
 
-  private void replacing(int i) {
-    boolean moving = Chunks.has(row.moving(), i);
-    boolean returning = Chunks.has(row.returning(), i);
-    boolean failed = g.member(i) == Health.LOST;
-    boolean memberHasAll = g.counts.missing()[i] == 0;
-    boolean replacementHasAll = g.counts.replaced()[i] == g.counts.stored()[i];
-    boolean back = g.member(i).readable() && !moving;
-    if (back && memberHasAll
-        || back && !returning && !(replacementHasAll && g.replacement(i).readable())) {
-      emit(new LogCommand.CancelReplacement(row.id(), row.epoch(), i), row.replacements());
-    } else if (replacementHasAll && g.replacement(i).readable() && !returning) {
-      emit(new LogCommand.FinishReplacement(row.id(), row.epoch(), i), row.replacements());
-    } else if (returning && (mustReplace(i) || mustMove(i))) {
-      // Gone again, or without room for what it missed: the replacement takes its place after all.
-      goOn(i, failed || !mustReplace(i));
-    } else if (!returning && useless(i) && mayDrop(i)) {
-      dropped = true;
-      long[] replacements = row.replacements().clone();
-      replacements[i] = 0;
-      emit(new LogCommand.DropReplacement(row.id(), row.epoch(), i), replacements);
-      if (moving || mustReplace(i)) {
-        // At once: else a member that failed would have its place again, and other groups would
-        // count on the same room.
-        start(i, moving || failed);
+  private void standingIn(int i) {
+    if (g.member(i).readable()) {
+      if (memberComplete(i) || !replacementComplete(i) || memberPreferred(i)) {
+        cancel(i);
+      } else {
+        finish(i);
       }
-    } else if (failed && !moving) {
-      goOn(i, true); // it was only silent when this began: from now on its return cancels nothing
-    } else if (moving && !returning && g.memberWritable(i) && full(i) && !useless(i)) {
-      // No disk has room for all, but the member is back: it keeps its place after all, and gets
-      // what only the replacement has before that is let go.
-      goOn(i, false);
+    } else if (replacementComplete(i)) {
+      // After a reboot the member still has its blocks, which restores the spread at once.
+      if (g.member(i).gone() || !memberPreferred(i)) {
+        finish(i);
+      }
+    } else if (useless(i) && mayDrop(i)) {
+      drop(i);
+      withoutReplacement(i);
+    } else if (g.member(i) == Health.LOST) {
+      enter(i, ReplacementState.MOVING, row.replacements()[i]);
     }
   }
 
-  private void goOn(int i, boolean moving) {
-    emit(
-        new LogCommand.StartReplacement(row.id(), row.epoch(), i, row.replacements()[i], moving),
-        row.replacements());
+  private void moving(int i) {
+    boolean voluntary = scan.purpose(i) != Purpose.REBUILD;
+    if (replacementComplete(i)) {
+      // A writer's blocks on the old member would not count in its commit.
+      if (!voluntary || !beingWritten.test(row.members()[i])) {
+        finish(i);
+      }
+    } else if (voluntary && (full(i) || useless(i)) && (memberComplete(i) || g.memberWritable(i))) {
+      enter(i, ReplacementState.STAND_IN, row.replacements()[i]);
+    } else if (useless(i) && mayDrop(i)) {
+      drop(i);
+      start(i, ReplacementState.MOVING); // at once, or a failed member would regain its place
+    } else if (g.memberWritable(i) && full(i) && !useless(i)) {
+      enter(i, ReplacementState.STAND_IN, row.replacements()[i]); // no disk can take everything
+    }
   }
 
-  /** What a disk of the group has to take, about. */
-  private long bytes() {
-    return g.counts.bytes() / g.policy.k() + Placement.MIN_FREE_BYTES;
+  private void returning(int i) {
+    if (g.member(i).readable() && memberComplete(i)) {
+      cancel(i);
+    } else if (mustReplace(i)) {
+      enter(i, afterAbsence(i), row.replacements()[i]);
+    } else if (mustMove(i)) {
+      enter(i, ReplacementState.MOVING, row.replacements()[i]);
+    }
+  }
+
+  /** The contents of a failed disk are unverified, so its return must not cancel the rebuild. */
+  private ReplacementState afterAbsence(int i) {
+    return g.member(i) == Health.LOST ? ReplacementState.MOVING : ReplacementState.STAND_IN;
   }
 
   /**
-   * Whether the replacement cannot take what it still lacks, and another disk could take all: else
-   * two that are nearly full would be filled and emptied in turn.
+   * A silent member is replaced early if a chunk has no redundancy left, or if writes depend on it.
    */
-  private boolean useless(int i) {
-    if (!g.replacement(i).readable()) {
-      // One that is only silent may return: if it has most, nothing else is that soon made.
-      return g.replacement(i).gone()
-          || Chunks.has(urgent, i)
-              && 2 * g.counts.replaced()[i] < g.counts.stored()[i]
-              && placement.replacement(row, i, 0).isPresent();
-    }
-    return full(i) && placement.replacement(row, i, bytes()).isPresent();
+  private boolean mustReplace(int i) {
+    return g.member(i).gone()
+        || !g.member(i).readable() && (urgent(i) || settled && placement.writesBlocked(g.policy));
+  }
+
+  private boolean urgent(int i) {
+    return settled && Chunks.has(scan.urgent(), i);
+  }
+
+  /** Whether the member lacks blocks and has no space for them. */
+  private boolean mustMove(int i) {
+    return g.member(i).readable() && !g.memberWritable(i) && !memberComplete(i);
+  }
+
+  private boolean memberComplete(int i) {
+    return g.counts.missing()[i] == 0;
+  }
+
+  private boolean replacementComplete(int i) {
+    return g.counts.replaced()[i] == g.counts.stored()[i] && g.replacement(i).readable();
+  }
+
+  private boolean memberPreferred(int i) {
+    return g.excused(row.members()[i]) || placement.crowdingChange(row, i) > 0;
   }
 
   private boolean full(int i) {
     return g.replacement(i).readable() && !g.targetWritable(i);
   }
 
-  /** One at a time: two that a chunk can spare singly it may not be able to spare together. */
-  private boolean mayDrop(int i) {
-    return g.counts.replaced()[i] == 0
-        || scanned && !dropped && (!Chunks.has(kept, i) || holdsUpOthers(i));
+  /**
+   * Whether another disk would do better than the replacement. A full one is given up only for a
+   * disk with space for everything, or two nearly full disks would be filled in turn. A silent one
+   * is kept if it already has most of the blocks.
+   */
+  private boolean useless(int i) {
+    if (!g.replacement(i).readable()) {
+      return g.replacement(i).gone()
+          || urgent(i)
+              && 2 * g.counts.replaced()[i] < g.counts.stored()[i]
+              && placement.replacement(row, i, 0).isPresent();
+    }
+    return full(i) && spaciousDisk(i).isPresent();
   }
 
   /**
-   * Whether the last copies on the replacement are no reason to wait for it, since another disk
-   * could have all other blocks meanwhile. If it returns, they are kept and read there: see {@link
-   * Reports}.
+   * Replacements are dropped one at a time, because a chunk may be able to spare either but not
+   * both. One that is gone is dropped even with last copies on it, so that other chunks can be
+   * rebuilt; if it returns, those copies are kept and used.
    */
-  private boolean holdsUpOthers(int i) {
-    return g.replacement(i).gone() && placement.replacement(row, i, bytes()).isPresent();
+  private boolean mayDrop(int i) {
+    return g.counts.replaced()[i] == 0
+        || scan.complete()
+            && !dropped
+            && (!Chunks.has(scan.kept(), i)
+                || g.replacement(i).gone() && spaciousDisk(i).isPresent());
   }
 
-  private void emit(LogCommand command, long[] replacements) {
-    commands.add(command);
-    row =
-        new GroupRow(
-            row.id(),
-            row.policy(),
-            row.epoch() + 1,
-            row.members(),
-            replacements,
-            row.moving(),
-            row.returning(),
-            row.movedAt(),
-            row.droppedAt());
+  private OptionalLong spaciousDisk(int i) {
+    return placement.replacement(
+        row, i, g.counts.bytes() / g.policy.k() + Placement.MIN_FREE_BYTES);
+  }
+
+  private void start(int i, ReplacementState state) {
+    OptionalLong spacious = spaciousDisk(i);
+    OptionalLong disk =
+        spacious.isPresent() || !mustReplace(i) ? spacious : placement.replacement(row, i, 0);
+    if (disk.isPresent()) {
+      placement.reserve(row, i, disk.getAsLong());
+      enter(i, state, disk.getAsLong());
+    }
+  }
+
+  private void enter(int i, ReplacementState state, long disk) {
+    commands.add(
+        new LogCommand.StartReplacement(
+            row.id(), row.epoch(), i, disk, state == ReplacementState.MOVING));
+    row = state.enter(row, i, disk);
+  }
+
+  private void drop(int i) {
+    dropped = true;
+    commands.add(new LogCommand.DropReplacement(row.id(), row.epoch(), i));
+    row = ReplacementState.NONE.enter(row, i, 0);
+  }
+
+  // After cancel and finish, both disks stay in the row so that no other slot picks them in this
+  // round.
+
+  private void cancel(int i) {
+    commands.add(new LogCommand.CancelReplacement(row.id(), row.epoch(), i));
+    row = ReplacementState.RETURNING.enter(row, i, row.replacements()[i]);
+  }
+
+  private void finish(int i) {
+    commands.add(new LogCommand.FinishReplacement(row.id(), row.epoch(), i));
+    row = ReplacementState.MOVING.enter(row, i, row.replacements()[i]);
   }
 }

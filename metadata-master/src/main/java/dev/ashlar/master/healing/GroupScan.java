@@ -3,14 +3,8 @@ package dev.ashlar.master.healing;
 import dev.ashlar.master.healing.GroupHealth.Signature;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.Keys;
-import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.protocol.BlockLayout;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,55 +14,19 @@ import org.jspecify.annotations.Nullable;
  * the group changes.
  */
 final class GroupScan {
-  private static final int MAX_LOST_INODES = 100;
 
   final long sinceNs;
   private @Nullable Signature signature;
-  private byte @Nullable [] from;
+  private long changedNs;
+  private List<Purpose> purposes = List.of();
+
+  /** The chunk id at which the walk continues, 0 between walks. */
+  private long from;
+
   private long finishedNs = Long.MIN_VALUE;
   private boolean complete;
   private Tally current = new Tally();
   private Tally last = new Tally();
-
-  /** What a walk has added up. */
-  static final class Tally {
-    long degraded;
-    long critical;
-    long lost;
-    long away;
-    long missingBlocks;
-    long pendingBlocks;
-    long pendingBytes;
-    long urgent;
-    long kept;
-    final List<Long> lostInodes = new ArrayList<>();
-
-    void add(ChunkHealth h, GroupHealth g, List<Long> files) {
-      urgent |= h.urgent();
-      kept |= h.kept();
-      missingBlocks += Long.bitCount(h.stored() & ~h.available());
-      pendingBlocks += Long.bitCount(h.needed());
-      for (int i = 0; i < g.policy.width(); i++) {
-        pendingBytes +=
-            Chunks.has(h.needed(), i)
-                ? BlockLayout.blockLength(g.policy, h.row().storedLength(), i)
-                : 0;
-      }
-      if (h.lost(g)) {
-        lost++;
-        for (long inode : files) {
-          if (lostInodes.size() < MAX_LOST_INODES && !lostInodes.contains(inode)) {
-            lostInodes.add(inode);
-          }
-        }
-      } else if (!h.decodable(g)) {
-        away++;
-      } else if (!h.whole()) {
-        degraded++;
-        critical += h.critical(g) ? 1 : 0;
-      }
-    }
-  }
 
   /**
    * @param sinceNs when the group became troubled
@@ -81,10 +39,12 @@ final class GroupScan {
    * Notes what the group is like now; earlier findings about another state of it only serve the
    * totals.
    */
-  void observe(GroupHealth g) {
+  void observe(GroupHealth g, List<Purpose> slotPurposes, long nowNs) {
+    purposes = slotPurposes;
     if (!g.signature().equals(signature)) {
       signature = g.signature();
-      from = null;
+      changedNs = nowNs;
+      from = 0;
       complete = false;
       finishedNs = Long.MIN_VALUE;
       current = new Tally();
@@ -93,12 +53,25 @@ final class GroupScan {
 
   /** Whether a walk is under way or due. */
   boolean due(long nowNs, long pauseNs) {
-    return from != null || finishedNs == Long.MIN_VALUE || nowNs - finishedNs >= pauseNs;
+    return from != 0 || finishedNs == Long.MIN_VALUE || nowNs - finishedNs >= pauseNs;
   }
 
   /** When the last whole walk ended, the smallest number if there was none since it changed. */
   long finishedNs() {
     return finishedNs;
+  }
+
+  long changedNs() {
+    return changedNs;
+  }
+
+  Purpose purpose(int index) {
+    return purposes.get(index);
+  }
+
+  /** Whether blocks of a slot can be copied now, as far as is known. */
+  boolean progressing(int index) {
+    return !complete || Chunks.has(last.doable, index);
   }
 
   boolean complete() {
@@ -122,38 +95,30 @@ final class GroupScan {
 
   /** Looks at no more than {@code rows} chunks and returns how many it was. */
   int advance(Tables t, GroupHealth g, int rows, long nowNs, Consumer<RebuildTask> found) {
-    byte[] prefix = Table.CHUNK_INDEX.key(g.group.id());
-    byte[] start = from;
-    if (start == null) {
+    if (from == 0) {
       current = new Tally();
-      start = prefix;
     }
-    List<Found<ChunkOwner>> page = t.page(ChunkOwner.class, prefix, start, rows);
-    for (Found<ChunkOwner> f : page) {
-      ChunkRow row = t.chunkById(g.group.id(), Keys.number(f.key(), 1));
-      if (row != null) {
-        ChunkHealth h = ChunkHealth.of(row, g);
-        List<Long> files =
-            h.lost(g) ? t.filesOfChunk(row.group(), row.chunk(), MAX_LOST_INODES) : List.of();
-        look(h, g, files, found);
-      }
-    }
+    List<ChunkRow> page = t.chunksOfGroup(g.group.id(), from, rows);
+    page.forEach(row -> look(t, ChunkHealth.of(row, g), g, found));
     if (page.size() < rows) {
-      from = null;
+      from = 0;
       last = current;
       complete = true;
       finishedNs = nowNs;
     } else {
-      from = Keys.next(page.getLast().key());
+      from = page.getLast().chunk() + 1;
     }
     return page.size();
   }
 
-  private void look(ChunkHealth h, GroupHealth g, List<Long> files, Consumer<RebuildTask> found) {
-    current.add(h, g, files);
+  private void look(Tables t, ChunkHealth h, GroupHealth g, Consumer<RebuildTask> found) {
+    if (!h.decodable(g) && t.filesOfChunk(g.group.id(), h.row().chunk(), 1).isEmpty()) {
+      return; // its files were deleted
+    }
+    current.add(t, h, g, purposes);
     for (int i = 0; i < g.policy.width(); i++) {
       if (Chunks.has(h.doable(), i)) {
-        found.accept(h.task(g, i, 0));
+        found.accept(h.task(g, i, 0, purpose(i)));
       }
     }
   }

@@ -1,27 +1,34 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.PlacementSettings;
+import dev.ashlar.master.placement.ReplacementState;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,8 +48,8 @@ public final class HealingPlanner {
    */
   private static final long GRACE_NS = 10_000_000_000L;
 
-  /** Healthy groups that may be moved out of crowded domains at a time. */
-  private static final int MAX_MOVES = 4;
+  /** How long a completed move waits for writers that still use the old disk. */
+  private static final long WRITER_WAIT_NS = TimeUnit.HOURS.toNanos(24);
 
   /**
    * @param rowsPerCall chunk rows looked at per call
@@ -70,7 +77,8 @@ public final class HealingPlanner {
       long[] sources,
       int[] roots,
       int left,
-      long bytes) {}
+      long bytes,
+      Purpose purpose) {}
 
   /**
    * For status. A group that is not looked at yet counts as whole.
@@ -93,17 +101,41 @@ public final class HealingPlanner {
   /**
    * @param commands to be proposed in this order
    * @param tasks to be handed out in this order
+   * @param settled whether every server has had time to find this leader
    */
-  public record Plan(List<LogCommand> commands, List<RebuildTask> tasks, Totals totals) {}
+  public record Plan(
+      List<LogCommand> commands,
+      List<RebuildTask> tasks,
+      Totals totals,
+      List<Stall> stalls,
+      Movement movement,
+      boolean settled) {}
 
   private final Limits limits;
   private final Map<Long, GroupScan> scans = new HashMap<>();
   private final Backlog backlog;
+  private final Backlog backgroundBacklog;
+  private final PlacementSettings settings;
+  private final Map<String, ByteRateLimit> balanceLimits = new HashMap<>();
+
+  /** Failed disks that are still being replaced: moving off one stays a rebuild if it returns. */
+  private final Set<Long> failedDisks = new HashSet<>();
+
+  private MovePlanner.Moves moves = MovePlanner.Moves.NONE;
+  private long movesNs;
+  private long movesFingerprint;
+
   private boolean planned;
   private long firstNs;
 
   public HealingPlanner(Limits limits) {
+    this(limits, PlacementSettings.DEFAULT);
+  }
+
+  public HealingPlanner(Limits limits, PlacementSettings settings) {
     this.limits = limits;
+    this.settings = settings;
+    backgroundBacklog = new Backlog(limits.backlog);
     backlog = new Backlog(limits.backlog);
   }
 
@@ -128,21 +160,118 @@ public final class HealingPlanner {
     boolean settled = nowNs - firstNs >= GRACE_NS;
     Tables t = new Tables(txn);
     Placement placement = new Placement(topology, view);
-    List<GroupHealth> troubled = troubled(topology, view, nowNs);
-    scan(t, troubled, nowNs);
+    List<GroupHealth> troubled = troubled(topology, view, placement, nowNs);
+    // Separate budgets, so that moves never delay the search for blocks to rebuild.
+    scan(t, troubled.stream().filter(g -> !onlyMoving(g)).toList(), nowNs);
+    scan(t, troubled.stream().filter(this::onlyMoving).toList(), nowNs);
+    OpenWrites writes = new OpenWrites(t);
     List<LogCommand> commands = new ArrayList<>();
+    Set<Long> changing = new HashSet<>();
+    StallFinder stalls = new StallFinder(topology, view, placement);
     for (GroupHealth g : troubled) {
-      if (commands.size() < limits.commandsPerCall) {
-        GroupScan s = scanOf(g);
-        commands.addAll(
-            new GroupPlan(g, placement, settled ? s.urgent() : 0, s.kept(), s.complete())
-                .commands());
+      if (commands.size() >= limits.commandsPerCall) {
+        break;
+      }
+      GroupScan s = scanOf(g);
+      LongPredicate beingWritten =
+          disk -> nowNs - s.changedNs() < WRITER_WAIT_NS && writes.use(g.group.id(), disk);
+      if (commands.addAll(new GroupPlan(g, s, placement, settled, beingWritten).commands())) {
+        changing.add(g.group.id());
+      } else if (settled && s.complete()) {
+        stalls.examine(g, s.tally());
       }
     }
+    Function<RebuildTask, @Nullable RebuildTask> refresh =
+        found -> waits.test(found) ? null : again(t, topology, view, found, nowNs >> 30);
     List<RebuildTask> tasks =
-        backlog.take(found -> waits.test(found) ? null : again(t, view, found, nowNs >> 30), room);
-    uncrowd(topology, placement, view, commands);
-    return new Plan(commands, tasks, totals(topology));
+        new ArrayList<>(backlog.take(refresh, task -> room.test(task.disk())));
+    boolean rebuilding = !tasks.isEmpty();
+    tasks.addAll(backgroundBacklog.take(refresh, task -> admit(task, topology, room, nowNs)));
+    boolean allHeard =
+        topology.disks().keySet().stream().noneMatch(d -> view.disk(d).health() == Health.SUSPECT);
+    if ((settled || allHeard)
+        && commands.size() < limits.commandsPerCall
+        && movesDue(topology, view, nowNs)) {
+      moves =
+          new MovePlanner(placement, incoming(troubled), limits.commandsPerCall)
+              .plan(changing, settings.rebalance() && !rebuilding);
+      commands.addAll(moves.commands());
+    }
+    return new Plan(commands, tasks, totals(topology), stalls.found(), movement(), settled);
+  }
+
+  /** Applies the rebalancing rate of the receiving server. */
+  private boolean admit(RebuildTask task, Topology topology, LongPredicate room, long nowNs) {
+    if (task.purpose() != Purpose.BALANCE) {
+      return room.test(task.disk());
+    }
+    ByteRateLimit limit =
+        balanceLimits.computeIfAbsent(
+            topology.host(task.disk()),
+            _ -> new ByteRateLimit(settings.rebalanceBytesPerSecond(), nowNs));
+    if (!limit.allows(nowNs) || !room.test(task.disk())) {
+      return false;
+    }
+    limit.consume(task.bytes());
+    return true;
+  }
+
+  /** Planning moves examines every group, so it is repeated only after a change or a pause. */
+  private boolean movesDue(Topology topology, ClusterView view, long nowNs) {
+    long fingerprint = topology.groups().values().stream().mapToLong(GroupRow::epoch).sum();
+    for (long disk : topology.disks().keySet()) {
+      fingerprint =
+          31 * fingerprint
+              + (view.disk(disk).writable() && !topology.lifecycle().draining(disk) ? 1 : 2);
+    }
+    if (fingerprint == movesFingerprint && nowNs - movesNs < PAUSE_NS) {
+      return false;
+    }
+    movesFingerprint = fingerprint;
+    movesNs = nowNs;
+    return true;
+  }
+
+  /**
+   * Slots being copied, by target disk. Replacements that cannot progress do not hold up others.
+   */
+  private Map<Long, Integer> incoming(List<GroupHealth> troubled) {
+    Map<Long, Integer> incoming = new HashMap<>();
+    for (GroupHealth g : troubled) {
+      for (int i = 0; i < g.policy.width(); i++) {
+        if (g.replacing(i) && scanOf(g).progressing(i)) {
+          incoming.merge(g.group.target(i), 1, Integer::sum);
+        }
+      }
+    }
+    return incoming;
+  }
+
+  private boolean onlyMoving(GroupHealth g) {
+    return IntStream.range(0, g.policy.width())
+        .allMatch(i ->
+            g.replacing(i)
+                ? scanOf(g).purpose(i) != Purpose.REBUILD
+                : g.member(i).readable() && g.counts.missing()[i] == 0);
+  }
+
+  /**
+   * Derived from the state and not stored, so that it also holds for moves of an earlier leader.
+   */
+  private Purpose purpose(GroupHealth g, int index, Topology topology, Placement placement) {
+    long member = g.group.members()[index];
+    if (g.member(index) == Health.LOST) {
+      failedDisks.add(member);
+    }
+    if (g.state(index) != ReplacementState.MOVING
+        || !g.member(index).readable()
+        || failedDisks.contains(member)) {
+      return Purpose.REBUILD;
+    }
+    if (placement.crowdingChange(g.group, index) < 0) {
+      return Purpose.SPREAD;
+    }
+    return topology.lifecycle().draining(member) ? Purpose.DRAIN : Purpose.BALANCE;
   }
 
   private GroupScan scanOf(GroupHealth g) {
@@ -150,17 +279,32 @@ public final class HealingPlanner {
   }
 
   /** Troubled groups, the most endangered first. */
-  private List<GroupHealth> troubled(Topology topology, ClusterView view, long nowNs) {
+  private List<GroupHealth> troubled(
+      Topology topology, ClusterView view, Placement placement, long nowNs) {
     List<GroupHealth> troubled = new ArrayList<>();
     for (GroupRow row : topology.groups().values()) {
-      GroupHealth g = new GroupHealth(row, topology.countsOf(row), view);
+      GroupHealth g = new GroupHealth(row, topology.countsOf(row), view, topology::inMaintenance);
       if (g.troubled()) {
         troubled.add(g);
-        scans.computeIfAbsent(row.id(), id -> new GroupScan(nowNs)).observe(g);
+        scans
+            .computeIfAbsent(row.id(), id -> new GroupScan(nowNs))
+            .observe(
+                g,
+                IntStream.range(0, g.policy.width())
+                    .mapToObj(i -> purpose(g, i, topology, placement))
+                    .toList(),
+                nowNs);
       } else {
         scans.remove(row.id());
       }
     }
+    failedDisks.retainAll(
+        troubled.stream()
+            .flatMap(g ->
+                IntStream.range(0, g.policy.width())
+                    .filter(i -> g.replacing(i) || g.member(i) == Health.LOST)
+                    .mapToObj(i -> g.group.members()[i]))
+            .collect(Collectors.toSet()));
     troubled.sort(Comparator.comparingInt(g -> g.usable() - g.policy.k()));
     return troubled;
   }
@@ -179,13 +323,15 @@ public final class HealingPlanner {
       if (rows > 0 && s.due(nowNs, PAUSE_NS)) {
         rows -=
             s.advance(
-                t,
-                g,
-                rows,
-                nowNs,
-                task -> backlog.add(task, task.left() - g.policy.k(), s.sinceNs));
+                t, g, rows, nowNs, task -> enqueue(task, task.left() - g.policy.k(), s.sinceNs));
       }
     }
+  }
+
+  private void enqueue(RebuildTask task, int spare, long sinceNs) {
+    boolean background = task.purpose().background();
+    (background ? backlog : backgroundBacklog).remove(task.block());
+    (background ? backgroundBacklog : backlog).add(task, spare, sinceNs);
   }
 
   /**
@@ -193,98 +339,53 @@ public final class HealingPlanner {
    * more.
    */
   private static @Nullable RebuildTask again(
-      Tables t, ClusterView view, RebuildTask found, long turn) {
+      Tables t, Topology topology, ClusterView view, RebuildTask found, long turn) {
     ChunkRow row = t.chunkById(found.group(), found.block().chunk());
     if (row == null || row.version() != found.block().version()) {
       return null;
     }
     GroupRow group = t.groupOf(row);
-    GroupHealth g = new GroupHealth(group, Counts.none(group.members().length), view);
+    GroupHealth g =
+        new GroupHealth(group, Counts.none(group.members().length), view, topology::inMaintenance);
     ChunkHealth h = ChunkHealth.of(row, g);
     return Chunks.has(h.doable(), found.block().index())
-        ? h.task(g, found.block().index(), turn)
+        ? h.task(g, found.block().index(), turn, found.purpose())
         : null;
   }
 
-  /** Moves blocks out of domains they share, when there is nothing better to do. */
-  private void uncrowd(
-      Topology topology, Placement placement, ClusterView view, List<LogCommand> commands) {
-    long moves = topology.groups().values().stream().filter(g -> moves(g, view)).count();
-    if (!backlog.isEmpty() || !commands.isEmpty()) {
-      return;
-    }
-    for (GroupRow row : topology.groups().values()) {
-      if (moves >= MAX_MOVES) {
-        return;
-      }
-      LogCommand move =
-          topology.crowded(row) == 0
-                  || new GroupHealth(row, topology.countsOf(row), view).troubled()
-              ? null
-              : move(topology, placement, row);
-      if (move != null) {
-        commands.add(move);
-        moves++;
-      }
-    }
-  }
-
-  /** A replacement of a disk that is gone is no move, and where a chunk is lost it never ends. */
-  private static boolean moves(GroupRow g, ClusterView view) {
-    return IntStream.range(0, g.members().length)
-        .anyMatch(i -> Chunks.has(g.moving(), i) && view.disk(g.members()[i]).health().readable());
-  }
-
-  private static @Nullable LogCommand move(Topology topology, Placement placement, GroupRow row) {
-    long bytes = topology.countsOf(row).bytes() / Policies.of(row.policy()).k();
-    long room = MAX_MOVES * (bytes + Placement.MIN_FREE_BYTES); // all moves may go to one disk
-    for (int i = row.members().length - 1; i >= 0; i--) {
-      String domain = topology.domain(row.members()[i]);
-      if (Arrays.stream(row.members()).filter(d -> topology.domain(d).equals(domain)).count() > 1) {
-        OptionalLong disk = placement.uncrowded(row, i, room);
-        if (disk.isPresent()) {
-          placement.promise(disk.getAsLong(), bytes);
-          return new LogCommand.StartReplacement(row.id(), row.epoch(), i, disk.getAsLong(), true);
-        }
-      }
-    }
-    return null;
-  }
-
   private Totals totals(Topology topology) {
-    long degraded = 0;
-    long critical = 0;
-    long lost = 0;
-    long away = 0;
-    long missing = 0;
-    long pending = 0;
-    long bytes = 0;
-    List<Long> inodes = new ArrayList<>();
-    for (GroupScan s : scans.values()) {
-      GroupScan.Tally y = s.tally();
-      degraded += y.degraded;
-      critical += y.critical;
-      lost += y.lost;
-      away += y.away;
-      missing += y.missingBlocks;
-      pending += y.pendingBlocks;
-      bytes += y.pendingBytes;
-      y.lostInodes.stream()
-          .filter(i -> !inodes.contains(i))
-          .limit(Math.max(0, 100 - inodes.size()))
-          .forEach(inodes::add);
-    }
     long chunks = topology.cluster().chunks();
     return new Totals(
         chunks,
-        Math.max(0, chunks - degraded - lost - away),
-        degraded,
-        critical,
-        lost,
-        missing,
-        pending,
-        bytes,
-        inodes,
-        away);
+        Math.max(0, chunks - sum(y -> y.degraded + y.lost + y.away)),
+        sum(y -> y.degraded),
+        sum(y -> y.critical),
+        sum(y -> y.lost),
+        sum(y -> y.missingBlocks),
+        sum(y -> y.pendingBlocks(Purpose.REBUILD)) + unevenBlocks(),
+        sum(y -> y.pendingBytes(Purpose.REBUILD) + y.pendingBytes(Purpose.SPREAD)),
+        scans.values().stream()
+            .flatMap(s -> s.tally().lostInodes.stream())
+            .distinct()
+            .limit(Tally.MAX_LOST_INODES)
+            .toList(),
+        sum(y -> y.away));
+  }
+
+  private Movement movement() {
+    return new Movement(
+        unevenBlocks(),
+        moves.unevenWithoutSpace(),
+        sum(y -> y.pendingBlocks(Purpose.DRAIN) + y.pendingBlocks(Purpose.BALANCE)),
+        sum(y -> y.pendingBytes(Purpose.DRAIN) + y.pendingBytes(Purpose.BALANCE)),
+        moves.blockedDrains());
+  }
+
+  private long unevenBlocks() {
+    return moves.unevenBlocks() + sum(y -> y.pendingBlocks(Purpose.SPREAD));
+  }
+
+  private long sum(ToLongFunction<Tally> figure) {
+    return scans.values().stream().map(GroupScan::tally).mapToLong(figure).sum();
   }
 }

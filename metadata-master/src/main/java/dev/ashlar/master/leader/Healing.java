@@ -1,8 +1,14 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.healing.HealingLog;
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.healing.Movement;
+import dev.ashlar.master.healing.Purpose;
+import dev.ashlar.master.healing.Stall;
+import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
@@ -10,19 +16,23 @@ import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,18 +64,22 @@ final class Healing {
   private final Signing signing;
   private final LongSupplier clock;
   private final Runnable poke;
-  private final HealingPlanner planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
-  private final Set<BlockKey> busy = new HashSet<>();
+  private final HealingPlanner planner;
+  private final HealingLog log = new HealingLog();
+  private final AtomicLong movedBlocks = new AtomicLong();
+  private final Map<BlockKey, Purpose> busy = new HashMap<>();
   private final Map<BlockKey, Failure> failed = new HashMap<>();
   private final Rate rate;
   private volatile HealingPlanner.Totals totals =
       new HealingPlanner.Totals(0, 0, 0, 0, 0, 0, 0, 0, List.of(), 0);
   private volatile boolean planned;
+  private volatile List<Stall> stalls = List.of();
+  private volatile Movement movement = Movement.NONE;
 
   /**
    * @param left of the chunk then: as soon as there is more, the block is tried again
    */
-  private record Failure(long untilNs, long pauseNs, int left) {}
+  private record Failure(long untilNs, long pauseNs, int left, long disk, String reason) {}
 
   /**
    * @param poke asks for the next run soon
@@ -76,6 +90,7 @@ final class Healing {
       TaskBoard board,
       Strays strays,
       Signing signing,
+      PlacementSettings settings,
       LongSupplier clock,
       Runnable poke) {
     this.metadata = metadata;
@@ -86,6 +101,7 @@ final class Healing {
     this.clock = clock;
     this.poke = poke;
     rate = new Rate(clock);
+    planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, settings);
   }
 
   /** One round. */
@@ -96,15 +112,43 @@ final class Healing {
     HealingPlanner.Plan plan =
         metadata.read(txn -> planner.plan(txn, topology, view, t -> waits(t, now), room(), now));
     totals = plan.totals();
+    movement = plan.movement();
+    stalls = Stream.concat(plan.stalls().stream(), failingTasks(topology, now).stream()).toList();
     planned = true;
+    log.update(plan, stalls, topology, view, rate.count(), movedBlocks.get(), now);
     for (LogCommand c : plan.commands()) {
-      LOG.info("Healing: {}", c);
-      var _ = metadata.propose(c);
+      var _ =
+          metadata
+              .propose(c)
+              .thenAccept(reply -> {
+                if (reply instanceof MasterReply.Done) {
+                  poke.run();
+                }
+              });
     }
     if (!plan.tasks().isEmpty()) {
       Tokens tokens = signing.tokens(now);
       plan.tasks().forEach(t -> offer(t, topology, view, tokens));
     }
+  }
+
+  /** Blocks that failed more than once and are still being retried. */
+  private synchronized Optional<Stall> failingTasks(Topology topology, long now) {
+    List<Failure> repeated =
+        failed.entrySet().stream()
+            .filter(e -> busy.containsKey(e.getKey()) || now - e.getValue().untilNs < 2 * RETRY_NS)
+            .map(Map.Entry::getValue)
+            .filter(f -> f.pauseNs > RETRY_NS)
+            .toList();
+    if (repeated.isEmpty() || totals.pendingBlocks() + movement.pendingBlocks() == 0) {
+      return Optional.empty();
+    }
+    Failure example = repeated.getFirst();
+    return Optional.of(
+        new Stall(
+            Stall.Reason.TASKS_FAILING,
+            repeated.size(),
+            "on disk " + DiskNames.of(topology, example.disk) + ": " + example.reason));
   }
 
   /** What was not tried again for long after it could have been. */
@@ -114,7 +158,7 @@ final class Healing {
 
   private synchronized boolean waits(RebuildTask t, long now) {
     Failure f = failed.get(t.block());
-    return busy.contains(t.block()) || f != null && now - f.untilNs < 0 && t.left() <= f.left;
+    return busy.containsKey(t.block()) || f != null && now - f.untilNs < 0 && t.left() <= f.left;
   }
 
   /** Counted server by server: what waits for a slow one must not keep the others idle. */
@@ -130,7 +174,7 @@ final class Healing {
   private void offer(RebuildTask t, Topology topology, ClusterView view, Tokens tokens) {
     String server = liveness.liveServer(t.disk());
     if (server == null) {
-      fail(t, "its server is away");
+      fail(t, "its server is unavailable");
       return;
     }
     GroupRow group = topology.groups().get(t.group());
@@ -148,7 +192,7 @@ final class Healing {
     // For any chunk: by that servers tell a rebuild from a client, whom it would have to spare.
     BlockToken token = tokens.issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0);
     synchronized (this) {
-      busy.add(t.block());
+      busy.put(t.block(), t.purpose());
     }
     boolean queued =
         board.offer(
@@ -176,7 +220,11 @@ final class Healing {
       fail(t, failure);
       return;
     }
-    rate.add(Math.max(bytes, t.bytes()));
+    if (t.purpose().background()) {
+      movedBlocks.incrementAndGet();
+    } else {
+      rate.add(Math.max(bytes, t.bytes()));
+    }
     LogCommand done =
         new LogCommand.BlocksRebuilt(List.of(new DiskBlock(t.group(), t.block(), t.disk())));
     var _ =
@@ -193,18 +241,44 @@ final class Healing {
   }
 
   private void fail(RebuildTask t, String why) {
-    LOG.info("{} is not rebuilt on disk {} yet: {}", t.block(), Long.toHexString(t.disk()), why);
+    LOG.debug(
+        "Rebuilding {} on disk {} failed, will retry: {}", t.block(), DiskName.id(t.disk()), why);
     synchronized (this) {
       busy.remove(t.block());
       Failure before = failed.get(t.block());
       long most = t.left() < Policy.parse(t.policy()).k() ? DESPERATE_MOST_NS : RETRY_MOST_NS;
       long pause = before == null ? RETRY_NS : Math.min(most, 2 * before.pauseNs);
-      failed.put(t.block(), new Failure(clock.getAsLong() + pause, pause, t.left()));
+      failed.put(t.block(), new Failure(clock.getAsLong() + pause, pause, t.left(), t.disk(), why));
     }
   }
 
   HealingPlanner.Totals totals() {
     return totals;
+  }
+
+  Movement movement() {
+    return movement;
+  }
+
+  /** Stalled rebuilds, and groups that cannot be spread evenly. */
+  List<HealthReason> healthReasons() {
+    List<HealthReason> reasons = new ArrayList<>();
+    stalls.forEach(
+        s -> reasons.add(HealthReason.warn("REBUILD_STALLED", s.message(), s.reason().remedy())));
+    int uneven = movement.unevenWithoutSpace();
+    if (uneven > 0) {
+      reasons.add(
+          HealthReason.warn(
+              "SPREAD_BLOCKED",
+              uneven
+                  + " placement groups cannot be spread evenly over hosts and domains for lack of free space",
+              "Add disks to the fullest hosts or delete files"));
+    }
+    return reasons;
+  }
+
+  private synchronized long busyRebuilds() {
+    return busy.values().stream().filter(p -> !p.background()).count();
   }
 
   /** Whether {@link #totals} says anything yet. */
@@ -214,7 +288,7 @@ final class Healing {
 
   ClusterStatus.Rebuild status(long pendingDeletions) {
     HealingPlanner.Totals t = totals;
-    int running = board.runningRebuilds();
+    long running = Math.min(board.runningRebuilds(), busyRebuilds());
     long perSecond = rate.bytesPerSecond();
     long eta =
         t.pendingBytes() == 0 ? 0 : perSecond == 0 ? -1 : t.pendingBytes() * 1000 / perSecond;

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator.Member;
@@ -59,6 +60,7 @@ public final class Leader {
   private final ContentMaintenance contentMaintenance;
   private final Reports reports;
   private final Healing healing;
+  private final GroupSelector selector;
   private final Deleting deleting;
   private final Housekeeping housekeeping;
   private final Map<LogCommand, Long> proposed = new HashMap<>();
@@ -112,7 +114,9 @@ public final class Leader {
     contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
-    healing = new Healing(metadata, liveness, board, strays, signing, clock, poke);
+    healing =
+        new Healing(metadata, liveness, board, strays, signing, config.placement(), clock, poke);
+    selector = new GroupSelector(config.placement().strategy());
     deleting =
         new Deleting(
             metadata, liveness, board, leases::pinned, timing.leaseTimeout().toNanos(), clock);
@@ -340,7 +344,7 @@ public final class Leader {
         liveness.topology(t);
         ClusterView view =
             useReserve ? liveness.snapshot() : SpaceReserve.excludedFrom(liveness.snapshot());
-        p = new Placed(new Placement(t, view), clock.getAsLong());
+        p = new Placed(new Placement(t, view, selector), clock.getAsLong());
         placed.put(useReserve, p);
       }
       return p.placement;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.healing.ByteRateLimit;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.TaskResult;
 import java.util.ArrayDeque;
@@ -52,21 +53,7 @@ final class TaskBoard {
   private final class Desk {
     final ArrayDeque<Job> rebuilds = new ArrayDeque<>();
     final ArrayDeque<Job> chores = new ArrayDeque<>();
-    double tokens = bytesPerSecond;
-    long filledNs = clock.getAsLong();
-
-    /**
-     * Whether the rate allows one more rebuild now: a bucket of one second that may go below zero
-     * once.
-     */
-    boolean allowed(long now) {
-      if (bytesPerSecond <= 0) {
-        return true;
-      }
-      tokens = Math.min((double) bytesPerSecond, tokens + (now - filledNs) * 1e-9 * bytesPerSecond);
-      filledNs = now;
-      return tokens > 0;
-    }
+    final ByteRateLimit rate = new ByteRateLimit(bytesPerSecond, clock.getAsLong());
   }
 
   /**
@@ -115,9 +102,9 @@ final class TaskBoard {
       while (tasks.size() < CHORES_AT_ONCE && !desk.chores.isEmpty()) {
         tasks.add(start(desk.chores.remove(), now + CHORE_NS, beat));
       }
-      for (int i = 0; i < freeSlots && !desk.rebuilds.isEmpty() && desk.allowed(now); i++) {
+      for (int i = 0; i < freeSlots && !desk.rebuilds.isEmpty() && desk.rate.allows(now); i++) {
         Job job = desk.rebuilds.remove();
-        desk.tokens -= job.bytes;
+        desk.rate.consume(job.bytes);
         tasks.add(start(job, now + REBUILD_NS, beat));
       }
     }

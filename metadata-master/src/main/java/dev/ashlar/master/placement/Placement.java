@@ -9,11 +9,14 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Where new blocks go. Made from one topology and one view, thrown away when either changes (about
@@ -31,12 +34,25 @@ public final class Placement {
   /** Most groups proposed in one go. */
   private static final int GROUPS_AT_ONCE = 64;
 
+  /**
+   * Groups per policy on an average disk. With fewer, a slot is too large a part of a disk to
+   * balance usage within 10 %. With more, several lost disks are more likely to share a group.
+   */
+  private static final int GROUPS_PER_DISK = 20;
+
+  /**
+   * Limit, as a multiple of the usual number, on groups that are added to avoid full or absent
+   * disks.
+   */
+  private static final int MAX_GROUP_FACTOR = 2;
+
   private final Topology topology;
-  private final GroupFormer former;
+  private final GroupSelector selector;
   private final ClusterView view;
   private final Map<String, List<Choice>> choices = new HashMap<>();
   private final Map<String, List<Choice>> best = new HashMap<>();
   private final Map<Long, Integer> handedOut = new HashMap<>();
+  private @Nullable DiskLoads loads;
 
   /**
    * A group that can be written.
@@ -44,21 +60,31 @@ public final class Placement {
    * @param usable its disks that can be
    * @param room least free part of any of these
    */
-  private record Choice(GroupRow group, int usable, int crowded, double room) {
+  private record Choice(GroupRow group, int usable, boolean draining, Spread spread, double room) {
     boolean whole() {
       return usable == group.members().length;
     }
   }
 
   public Placement(Topology topology, ClusterView view) {
+    this(topology, view, new GroupSelector(BalanceStrategy.TWO_CHOICES));
+  }
+
+  public Placement(Topology topology, ClusterView view, GroupSelector selector) {
     this.topology = topology;
     this.view = view;
-    former = new GroupFormer(topology, view);
+    this.selector = selector;
+  }
+
+  DiskLoads loads() {
+    if (loads == null) {
+      loads = new DiskLoads(topology, view);
+    }
+    return loads;
   }
 
   /**
-   * Groups for {@code count} consecutive chunks of a file of this policy: for each the better of
-   * two taken at random, by room and by what was handed out before.
+   * Groups for {@code count} consecutive chunks of a file of this policy.
    *
    * @param avoid groups that failed the caller; used only if there are no others
    * @throws AshlarException NO_SPACE if all disks are full, UNAVAILABLE if too few are in service,
@@ -77,10 +103,7 @@ public final class Placement {
     }
     long[] chosen = new long[count];
     for (int i = 0; i < count; i++) {
-      Choice one = pool.get(random.nextInt(pool.size()));
-      Choice two = pool.get(random.nextInt(pool.size()));
-      Choice better = load(one) <= load(two) ? one : two;
-      chosen[i] = better.group.id();
+      chosen[i] = selector.select(policy, pool, this::load, random).group.id();
       handedOut.merge(chosen[i], 1, Integer::sum);
     }
     return chosen;
@@ -100,8 +123,9 @@ public final class Placement {
 
   private List<Choice> writableGroups(Policy policy) {
     List<Choice> writable = new ArrayList<>();
+    String name = policy.toString();
     for (GroupRow g : topology.groups().values()) {
-      if (g.policy().equals(policy.toString())) {
+      if (g.policy().equals(name)) {
         Choice c = choice(g);
         if (c.usable >= policy.minimumBlocks()) {
           writable.add(c);
@@ -114,14 +138,16 @@ public final class Placement {
   private Choice choice(GroupRow g) {
     int usable = 0;
     double room = 1;
+    boolean draining = false;
     for (int i = 0; i < g.members().length; i++) {
       DiskView v = view.disk(g.target(i));
+      draining |= topology.lifecycle().draining(g.target(i));
       if (v.writable()) {
         usable++;
         room = Math.min(room, (double) v.freeBytes() / Math.max(1, v.capacityBytes()));
       }
     }
-    return new Choice(g, usable, topology.crowded(g), room);
+    return new Choice(g, usable, draining, Spread.of(topology, g), room);
   }
 
   /**
@@ -129,25 +155,29 @@ public final class Placement {
    * anything else can be written.
    */
   private static List<Choice> preferred(List<Choice> all, long[] avoid) {
-    List<Choice> others =
-        all.stream().filter(c -> Arrays.stream(avoid).noneMatch(a -> a == c.group.id())).toList();
-    List<Choice> pool = others.isEmpty() ? all : others;
-    int usable = pool.stream().mapToInt(Choice::usable).max().orElse(0);
-    List<Choice> best = pool.stream().filter(c -> c.whole() || c.usable == usable).toList();
-    int crowded = best.stream().mapToInt(Choice::crowded).min().orElse(0);
-    return best.stream().filter(c -> c.crowded == crowded).toList();
+    Comparator<Choice> order =
+        Comparator.<Choice, Boolean>comparing(
+                c -> Arrays.stream(avoid).anyMatch(a -> a == c.group.id()))
+            .thenComparingInt(c -> -c.usable)
+            .thenComparing(Choice::spread)
+            .thenComparing(Choice::draining);
+    return all.stream()
+        .min(order)
+        .map(best -> all.stream().filter(c -> order.compare(c, best) == 0).toList())
+        .orElse(List.of());
   }
 
   private AshlarException nowhere(Policy policy) {
     int registered = topology.disks().size();
     long inService = 0;
     for (DiskRow d : topology.disks().values()) {
-      inService += view.disk(d.id()).health().readable() ? 1 : 0;
+      inService +=
+          view.disk(d.id()).health().readable() && !topology.lifecycle().draining(d.id()) ? 1 : 0;
     }
-    int writable = former.writable().size();
+    int writable = loads().eligible().size();
     if (writable >= policy.width()) {
       return new AshlarException(
-          ErrorCode.RETRY, "Placement groups for policy " + policy + " are being made");
+          ErrorCode.RETRY, "Placement groups for policy " + policy + " are being created");
     }
     String needs = "Policy " + policy + " needs " + policy.width() + " disks";
     if (inService >= policy.minimumBlocks() && writable < policy.minimumBlocks()
@@ -155,7 +185,7 @@ public final class Placement {
       return new AshlarException(
           ErrorCode.NO_SPACE,
           needs
-              + " with room, but of "
+              + " with free space, but of "
               + inService
               + " in service only "
               + writable
@@ -181,70 +211,110 @@ public final class Placement {
    *     written now
    */
   public List<LogCommand.CreateGroup> missingGroups(Policy policy, boolean urgent) {
-    List<DiskRow> writable = former.writable();
-    if (writable.size() < policy.width()) {
+    int disks = loads().eligible().size();
+    if (disks < policy.width()) {
       return List.of();
     }
-    boolean none = writableGroups(policy).isEmpty();
-    boolean spread = former.domains(writable) >= policy.width() || allDomains() < policy.width();
-    if (!spread && !(urgent && none)) {
-      return List.of(); // servers are away: wait for them rather than crowd
-    }
-    long wanted = wanted(policy, writable.size());
+    String name = policy.toString();
+    List<Choice> writable = writableGroups(policy);
+    Spread even = Spread.best(topology, expectedDisks(), policy.width());
+    long existing =
+        topology.groups().values().stream().filter(g -> g.policy().equals(name)).count();
+    boolean required = urgent && writable.isEmpty();
+    boolean useful =
+        writable.stream().noneMatch(Choice::whole)
+            && existing < MAX_GROUP_FACTOR * wanted(policy, topology.disks().size());
+    long count =
+        Math.clamp(wanted(policy, disks) - existing, required || useful ? 1 : 0, GROUPS_AT_ONCE);
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
-    for (long have = good(policy, spread);
-        (have < wanted || none && groups.isEmpty()) && groups.size() < GROUPS_AT_ONCE;
-        have++) {
-      List<Long> disks = former.form(policy, topology.cluster().nextGroup() + groups.size());
-      groups.add(
-          new LogCommand.CreateGroup(
-              policy.toString(), disks.stream().mapToLong(d -> d).toArray()));
+    while (groups.size() < count) {
+      long[] members = form(name, policy.width(), topology.cluster().nextGroup() + groups.size());
+      if (!required && Spread.of(topology, members).worseThan(even)) {
+        break; // wait for absent servers or for free space
+      }
+      groups.add(new LogCommand.CreateGroup(name, members));
     }
     return groups;
   }
 
   private static long wanted(Policy policy, int disks) {
-    return (GroupFormer.GROUPS_PER_DISK * (long) disks + policy.width() - 1) / policy.width();
+    return Math.ceilDiv(GROUPS_PER_DISK * (long) disks, policy.width());
   }
 
-  private long allDomains() {
-    return former.domains(List.copyOf(topology.disks().values()));
-  }
-
-  /** Groups of the policy that count; crowded ones do not once they could be spread. */
-  private long good(Policy policy, boolean spread) {
-    boolean enough = allDomains() >= policy.width();
-    return topology.groups().values().stream()
-        .filter(g ->
-            g.policy().equals(policy.toString()) && !(spread && enough && topology.crowded(g) > 0))
-        .count();
+  /** Disks that are in service or expected back soon. */
+  private List<Long> expectedDisks() {
+    return topology.disks().keySet().stream()
+        .filter(d -> !view.disk(d).health().gone() && !topology.lifecycle().draining(d))
+        .toList();
   }
 
   /**
-   * A disk to rebuild block {@code index} of a group onto; empty if every disk in service that has
-   * so much room is in the group already. Whoever takes it says so with {@link #promise}.
+   * Picks the least crowding disks for a new group, and among them those in the fewest groups for
+   * their size.
+   */
+  private long[] form(String policy, int width, long group) {
+    Neighbors neighbors = new Neighbors();
+    List<Long> members = new ArrayList<>();
+    while (members.size() < width) {
+      DiskLoad disk = Objects.requireNonNull(loads().bySlots(policy).best(neighbors, _ -> true));
+      neighbors.add(disk);
+      members.add(disk.id);
+      loads().assign(policy, disk);
+    }
+    // Shuffled, so that parity does not always go to the same disks.
+    members.sort(Comparator.comparingDouble(d -> Rendezvous.fraction(policy, -group, d)));
+    return members.stream().mapToLong(d -> d).toArray();
+  }
+
+  /** Whether no group of the policy can be written although enough disks can. */
+  public boolean writesBlocked(Policy policy) {
+    return choices.computeIfAbsent(policy.toString(), _ -> writableGroups(policy)).isEmpty()
+        && loads().eligible().size() >= policy.minimumBlocks();
+  }
+
+  /**
+   * The best disk outside the group to rebuild a slot onto. A caller that uses it must {@link
+   * #reserve} it.
    *
-   * @param bytes free at least
+   * @param bytes free space required, 0 to accept any writable disk
    */
   public OptionalLong replacement(GroupRow group, int index, long bytes) {
-    return former.replacement(group, index, bytes);
+    DiskLoad disk =
+        loads()
+            .bySlots(group.policy())
+            .best(
+                loads().neighbors(group, index),
+                d -> !group.has(d.id) && (bytes == 0 || d.free >= bytes));
+    return disk == null ? OptionalLong.empty() : OptionalLong.of(disk.id);
   }
 
-  /** This disk will get so much: others are not to count on that room. */
-  public void promise(long disk, long bytes) {
-    former.promise(disk, bytes);
+  /** Reserves space on a disk for a slot that will move there. */
+  public void reserve(GroupRow group, int index, long disk) {
+    loads().move(Slot.of(group, topology.countsOf(group), index), loads().get(disk));
+  }
+
+  /** Whether a disk outside the group is in service, with or without free space. */
+  public boolean hasSpareDisk(GroupRow group) {
+    return topology.disks().keySet().stream()
+        .anyMatch(d ->
+            !group.has(d) && view.disk(d).health().readable() && !topology.lifecycle().draining(d));
   }
 
   /**
-   * A disk whose domain no other block of the group is in, to move block {@code index} to; empty if
-   * there is none.
-   *
-   * @param bytes free at least
+   * Negative if a slot's replacement spreads the group more evenly than its member, positive if
+   * less evenly.
    */
-  public OptionalLong uncrowded(GroupRow group, int index, long bytes) {
-    OptionalLong disk = former.replacement(group, index, bytes);
-    return disk.isPresent() && former.company(group, index, disk.getAsLong()) == 0
-        ? disk
-        : OptionalLong.empty();
+  public int crowdingChange(GroupRow group, int index) {
+    Neighbors neighbors = loads().neighbors(group, index);
+    return neighbors.crowding(loads().get(group.replacements()[index]))
+        - neighbors.crowding(loads().get(group.members()[index]));
+  }
+
+  Topology topology() {
+    return topology;
+  }
+
+  ClusterView view() {
+    return view;
   }
 }

@@ -1,13 +1,12 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.protocol.Policy;
-
 /** Hashes that order disks for a group, the same on every master and in every run. */
 final class Rendezvous {
   private Rendezvous() {}
 
-  static long hash(Policy policy, long group, long disk) {
-    return mix(mix(mix(policy.toString().hashCode()) ^ group) ^ disk);
+  /** A number from 0 (inclusive) to 1 (exclusive). */
+  static double fraction(String policy, long salt, long disk) {
+    return (double) (mix(mix(mix(policy.hashCode()) ^ salt) ^ disk) >>> 11) * 0x1p-53;
   }
 
   /** The finalizer of SplitMix64: spreads every bit. */

@@ -1,10 +1,8 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
@@ -14,13 +12,13 @@ import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -125,6 +123,11 @@ public record Topology(
     return s == null || s.domain().isEmpty() ? d.server() : s.domain();
   }
 
+  /** Whether the group holds data or takes the files of the default policy. */
+  public boolean inUse(GroupRow group) {
+    return countsOf(group).chunks() > 0 || group.policy().equals(cluster.policy());
+  }
+
   public GroupCounts countsOf(GroupRow group) {
     GroupCounts c = counts.get(group.id());
     return c == null ? Counts.none(group.members().length) : c;
@@ -158,11 +161,7 @@ public record Topology(
     for (GroupRow g : groups.values()) {
       int missing = 0;
       for (int i = 0; i < g.members().length; i++) {
-        boolean moving = Chunks.has(g.moving(), i);
-        missing +=
-            !view.disk(g.members()[i]).health().readable() || g.replacements()[i] != 0 && !moving
-                ? 1
-                : 0;
+        missing += inService(g, i, view) ? 0 : 1;
       }
       rows.add(
           new ClusterStatus.Group(
@@ -178,29 +177,36 @@ public record Topology(
     return rows;
   }
 
-  /** Raw bytes of the disks in service, and what fits of files under the cluster's policy. */
-  public MasterReply.Space space(ClusterView view) {
-    long raw = 0;
-    long free = 0;
-    for (DiskRow d : disks.values()) {
-      ClusterView.DiskView v = view.disk(d.id());
-      if (v.health().readable()) {
-        raw += v.capacityBytes();
-        free += v.freeBytes();
+  private boolean inService(GroupRow group, int index, ClusterView view) {
+    boolean memberReadable = view.disk(group.members()[index]).health().readable();
+    GroupCounts c = countsOf(group);
+    return switch (ReplacementState.of(group, index)) {
+      case NONE, MOVING -> memberReadable;
+      case STAND_IN ->
+          view.disk(group.members()[index]).health() == Health.SUSPECT
+              && c.replaced()[index] == c.stored()[index]
+              && view.disk(group.replacements()[index]).health().readable();
+      case RETURNING -> false;
+    };
+  }
+
+  /** By disk, the blocks that are recorded on it and not yet on a disk that replaces it. */
+  public Map<Long, Long> blocksByDisk() {
+    Map<Long, Long> blocks = new HashMap<>();
+    for (GroupRow group : groups.values()) {
+      GroupCounts c = countsOf(group);
+      for (int i = 0; i < group.members().length; i++) {
+        blocks.merge(group.members()[i], c.stored()[i] - c.replaced()[i], Long::sum);
+        if (group.replacements()[i] != 0) {
+          blocks.merge(group.replacements()[i], c.replaced()[i], Long::sum);
+        }
       }
     }
-    String policy = cluster.policy();
-    if (policy.isEmpty()) {
-      return new MasterReply.Space(
-          raw, free, 0, 0, cluster.files() + cluster.directories(), policy);
-    }
-    Policy p = Policies.of(policy);
-    return new MasterReply.Space(
-        raw,
-        free,
-        raw / p.width() * p.k(),
-        free / p.width() * p.k(),
-        cluster.files() + cluster.directories(),
-        policy);
+    return blocks;
+  }
+
+  /** Raw bytes of the disks in service, and what fits of files under the cluster's policy. */
+  public MasterReply.Space space(ClusterView view) {
+    return new Capacity(this, view).space();
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.Timing;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.protocol.Policy;
 import java.nio.file.Path;
@@ -29,7 +30,8 @@ public record MasterConfig(
     boolean join,
     String policy,
     Timing timing,
-    RaftSettings raft) {
+    RaftSettings raft,
+    PlacementSettings placement) {
   public static final String DEFAULT_POLICY = "rs-6-3";
 
   /** Another master. With {@code join} only the client address matters. */
@@ -44,6 +46,30 @@ public record MasterConfig(
     }
     Policy.parse(policy);
     peers = List.copyOf(peers);
+  }
+
+  /** With the default placement settings. */
+  public MasterConfig(
+      String name,
+      Path dir,
+      String clientAddress,
+      String raftAddress,
+      List<Peer> peers,
+      boolean join,
+      String policy,
+      Timing timing,
+      RaftSettings raft) {
+    this(
+        name,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        join,
+        policy,
+        timing,
+        raft,
+        PlacementSettings.DEFAULT);
   }
 
   /** With defaults for everything else. */
@@ -63,20 +89,22 @@ public record MasterConfig(
 
   public MasterConfig joining() {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, true, policy, timing, raft);
+        name, dir, clientAddress, raftAddress, peers, true, policy, timing, raft, placement);
   }
 
   public MasterConfig withPolicy(String text) {
-    return new MasterConfig(name, dir, clientAddress, raftAddress, peers, join, text, timing, raft);
+    return new MasterConfig(
+        name, dir, clientAddress, raftAddress, peers, join, text, timing, raft, placement);
   }
 
   public MasterConfig withTiming(Timing t) {
-    return new MasterConfig(name, dir, clientAddress, raftAddress, peers, join, policy, t, raft);
+    return new MasterConfig(
+        name, dir, clientAddress, raftAddress, peers, join, policy, t, raft, placement);
   }
 
   public MasterConfig withRaft(RaftSettings settings) {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, join, policy, timing, settings);
+        name, dir, clientAddress, raftAddress, peers, join, policy, timing, settings, placement);
   }
 
   /** The peers that are not this master. */

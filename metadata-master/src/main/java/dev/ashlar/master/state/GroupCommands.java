@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.placement.ReplacementState;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
@@ -72,20 +73,8 @@ final class GroupCommands {
                 + " already");
       }
     }
-    long bit = Chunks.bit(m.index());
-    long[] replacements = with(g.replacements(), m.index(), m.disk());
-    long moving = m.move() ? g.moving() | bit : g.moving() & ~bit;
-    c.putGroup(
-        new GroupRow(
-            g.id(),
-            g.policy(),
-            g.epoch() + 1,
-            g.members(),
-            replacements,
-            moving,
-            g.returning() & ~bit,
-            g.movedAt(),
-            g.droppedAt()));
+    ReplacementState state = m.move() ? ReplacementState.MOVING : ReplacementState.STAND_IN;
+    c.putGroup(state.enter(g, m.index(), m.disk()));
   }
 
   void cancel(LogCommand.CancelReplacement m) {
@@ -99,7 +88,7 @@ final class GroupCommands {
               g.members(),
               with(g.movedAt(), m.index(), g.epoch() + 1),
               g.droppedAt()));
-    } else if (!Chunks.has(g.returning(), m.index())) {
+    } else if (ReplacementState.of(g, m.index()) != ReplacementState.RETURNING) {
       c.putGroup(
           new GroupRow(
               g.id(),

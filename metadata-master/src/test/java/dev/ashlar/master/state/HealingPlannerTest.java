@@ -225,7 +225,7 @@ final class HealingPlannerTest {
     assertEquals(1, w.topology().crowded(w.group(1)));
     w.apply(new LogCommand.RegisterServer("s9", "h:1", ""));
     w.apply(new LogCommand.RegisterDisk(300, "s9", "/", "", 1L << 40));
-    view.free(200 << 20, 300); // enough for this group, and not for others that move at once
+    view.free(170 << 20, 300); // the 160 MiB would fit, but leave the disk unwritable
     assertEquals(List.of(), heal(w).commands());
     assertFalse(w.group(1).has(300));
     view.free(1L << 39, 300);
@@ -758,7 +758,7 @@ final class HealingPlannerTest {
     view.set(Health.DOWN, 100, 104, 109);
     Plan p = heal(w);
     assertEquals(0, p.totals().lost());
-    assertEquals(36, p.totals().chunks());
+    assertEquals(69, p.totals().chunks());
     assertTrue(p.totals().pendingBlocks() > 0, "seven disks cannot hold nine blocks");
     for (long f : files) {
       assertTrue(Long.bitCount(w.chunk(f, 0).missing()) == 0);
@@ -772,7 +772,7 @@ final class HealingPlannerTest {
     }
     view.set(Health.UP, 100, 104, 109);
     p = heal(w);
-    assertEquals(36, p.totals().whole());
+    assertEquals(69, p.totals().whole());
     assertEquals(0, p.totals().pendingBlocks());
     w.topology()
         .groups()

@@ -56,8 +56,8 @@ final class PlacementTest {
       firsts.merge(g.members()[0], 1, Integer::sum);
       assertEquals(0, w.topology().crowded(g));
     }
-    assertEquals(12, w.topology().groups().size());
-    assertTrue(slots.values().stream().allMatch(n -> n >= 10 && n <= 11), slots::toString);
+    assertEquals(23, w.topology().groups().size());
+    assertTrue(slots.values().stream().allMatch(n -> n >= 20 && n <= 21), slots::toString);
     assertTrue(firsts.size() >= 4, "the first block is not always on the same disk: " + firsts);
   }
 
@@ -96,13 +96,13 @@ final class PlacementTest {
     World w = cluster("rs-6-3", 12, 2);
     makeGroups(w);
     Map<Long, Integer> used = new HashMap<>();
-    for (long g : placement(w).choose(RS, 270, new long[] {1, 2}, new Random(7))) {
+    for (long g : placement(w).choose(RS, 540, new long[] {1, 2}, new Random(7))) {
       used.merge(g, 1, Integer::sum);
     }
-    assertEquals(27 - 2, used.size());
+    assertEquals(54 - 2, used.size());
     assertFalse(used.containsKey(1L));
     assertTrue(used.values().stream().allMatch(n -> n < 25), used::toString);
-    long[] all = LongStream.rangeClosed(1, 27).toArray();
+    long[] all = LongStream.rangeClosed(1, 54).toArray();
     assertEquals(
         1,
         placement(w).choose(RS, 1, all, new Random(7)).length,
@@ -154,16 +154,16 @@ final class PlacementTest {
   void newServersMakeNewGroups() {
     World w = cluster("rs-6-3", 9, 1);
     makeGroups(w);
-    assertEquals(10, w.topology().groups().size());
+    assertEquals(20, w.topology().groups().size());
     w.servers(18, 1);
     makeGroups(w);
-    assertEquals(20, w.topology().groups().size());
+    assertEquals(40, w.topology().groups().size());
     long fresh =
         w.topology().groups().values().stream()
             .flatMapToLong(g -> Arrays.stream(g.members()))
             .filter(d -> d >= 109)
             .count();
-    assertTrue(fresh >= 85, "new groups use new disks: " + fresh);
+    assertTrue(fresh >= 170, "new groups use new disks: " + fresh);
   }
 
   @Test

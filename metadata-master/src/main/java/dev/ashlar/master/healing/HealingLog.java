@@ -1,0 +1,134 @@
+package dev.ashlar.master.healing;
+
+import dev.ashlar.master.health.DiskNames;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.LogCommand;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs one line when a rebuild, a stall, a loss or a period of moves begins or ends. Used by the
+ * duty thread only.
+ */
+public final class HealingLog {
+  private static final Logger LOG = LoggerFactory.getLogger(HealingLog.class);
+
+  /** Work counts as finished after this much idle time, so that short gaps do not fill the log. */
+  private static final long IDLE_NS = 2_000_000_000L;
+
+  private final Set<Long> announcedDisks = new HashSet<>();
+  private final Activity rebuild = new Activity("Rebuild");
+  private final Activity moves = new Activity("Data movement");
+  private List<Stall.Reason> stalled = List.of();
+  private long lost;
+  private boolean unavailable;
+
+  /**
+   * @param rebuiltBlocks blocks that this leader has rebuilt so far
+   * @param movedBlocks blocks that it has moved for drains and rebalancing
+   */
+  public void update(
+      HealingPlanner.Plan plan,
+      List<Stall> stalls,
+      Topology topology,
+      ClusterView view,
+      long rebuiltBlocks,
+      long movedBlocks,
+      long nowNs) {
+    announceDisks(plan, topology, view);
+    announceLoss(plan);
+    rebuild.update(
+        plan.settled() || !plan.tasks().isEmpty(),
+        plan.totals().pendingBlocks(),
+        rebuiltBlocks,
+        nowNs);
+    moves.update(true, plan.movement().pendingBlocks(), movedBlocks, nowNs);
+    stalls.stream()
+        .filter(s -> !stalled.contains(s.reason()))
+        .forEach(s -> LOG.warn("{}. {}", s.message(), s.reason().remedy()));
+    stalled = stalls.stream().map(Stall::reason).toList();
+  }
+
+  private void announceDisks(HealingPlanner.Plan plan, Topology topology, ClusterView view) {
+    announcedDisks.removeIf(
+        d -> view.disk(d).health().readable() || !topology.disks().containsKey(d));
+    for (LogCommand command : plan.commands()) {
+      LOG.debug("Proposing {}", command);
+      if (command instanceof LogCommand.StartReplacement start) {
+        long disk =
+            Objects.requireNonNull(topology.groups().get(start.group())).members()[start.index()];
+        Health health = view.disk(disk).health();
+        boolean absent =
+            health == Health.LOST || !health.readable() && !topology.inMaintenance(disk);
+        if (absent && announcedDisks.add(disk)) {
+          LOG.info(
+              "Disk {} {}: rebuilding {} blocks",
+              DiskNames.of(topology, disk),
+              health == Health.LOST ? "failed" : "is unavailable",
+              topology.blocksByDisk().get(disk));
+        }
+      }
+    }
+  }
+
+  private void announceLoss(HealingPlanner.Plan plan) {
+    HealingPlanner.Totals totals = plan.totals();
+    if (totals.lost() > lost) {
+      LOG.error(
+          "Data loss: {} of {} chunks have too few blocks left. Keep the failed disks; 'ashlar fsck' lists the affected files",
+          totals.lost(),
+          totals.chunks());
+      lost = totals.lost();
+    } else if (totals.lost() == 0 && lost > 0) {
+      LOG.info("All lost chunks have been recovered or deleted");
+      lost = 0;
+    }
+    if (plan.settled() && totals.away() > 0 && !unavailable) {
+      LOG.error(
+          "Data unavailable: {} of {} chunks cannot be read until servers return",
+          totals.away(),
+          totals.chunks());
+      unavailable = true;
+    } else if (totals.away() + totals.lost() == 0 && unavailable) {
+      LOG.info("All chunks are readable again");
+      unavailable = false;
+    }
+  }
+
+  private static final class Activity {
+    private final String name;
+    private boolean active;
+    private long startNs;
+    private long busyNs;
+    private long doneBefore;
+
+    Activity(String name) {
+      this.name = name;
+    }
+
+    void update(boolean mayStart, long pending, long done, long nowNs) {
+      if (pending > 0) {
+        busyNs = nowNs;
+        if (!active && mayStart) {
+          active = true;
+          startNs = nowNs;
+          LOG.info("{} started: {} blocks pending", name, pending);
+        }
+      } else if (active && nowNs - busyNs >= IDLE_NS) {
+        LOG.info(
+            "{} finished: {} blocks written in {} s",
+            name,
+            done - doneBefore,
+            Math.ceilDiv(busyNs - startNs, 1_000_000_000L));
+        active = false;
+        doneBefore = done;
+      }
+    }
+  }
+}

@@ -1,0 +1,35 @@
+package dev.ashlar.master.healing;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
+import java.util.HashSet;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The disks that writers were given for chunks that they have not committed yet. Loaded on first
+ * use.
+ */
+final class OpenWrites {
+  private record Target(long group, long disk) {}
+
+  private final Tables tables;
+  private @Nullable Set<Target> targets;
+
+  OpenWrites(Tables tables) {
+    this.tables = tables;
+  }
+
+  boolean use(long group, long disk) {
+    if (targets == null) {
+      targets = new HashSet<>();
+      for (Tables.Found<StagedRow> staged : tables.all(StagedRow.class, Table.STAGED.key())) {
+        for (long target : staged.row().targets()) {
+          targets.add(new Target(staged.row().group(), target));
+        }
+      }
+    }
+    return targets.contains(new Target(group, disk));
+  }
+}

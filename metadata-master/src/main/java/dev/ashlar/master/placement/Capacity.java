@@ -1,0 +1,154 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.state.content.SpaceReserve;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ClusterRow;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongFunction;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
+
+/**
+ * The figures of {@code df}. Free space for files is the amount that fits with full redundancy and
+ * the most even {@link Spread}. Disks on one file system count its free space once, and data of
+ * other programs is neither used space nor capacity.
+ */
+final class Capacity {
+  private final Topology topology;
+  private final Map<Long, DiskView> inService = new LinkedHashMap<>();
+  private final Map<Long, List<DiskView>> fileSystems;
+
+  Capacity(Topology topology, ClusterView view) {
+    this.topology = topology;
+    for (long id : topology.disks().keySet()) {
+      DiskView disk = view.disk(id);
+      if (disk.health().readable()) {
+        inService.put(id, disk);
+      }
+    }
+    fileSystems = byFileSystem(inService.keySet());
+  }
+
+  /**
+   * The space that Ashlar can use on a disk, if disks on an overcommitted file system share it
+   * equally.
+   */
+  long share(DiskView disk) {
+    long own = disk.usedBytes() + disk.freeBytes();
+    List<DiskView> sharing = fileSystems.get(disk.fileSystem());
+    if (disk.fileSystem() == 0
+        || sharing == null
+        || sum(sharing, DiskView::freeBytes) <= sharedFree(sharing)) {
+      return own;
+    }
+    return Math.min(
+        own, (sum(sharing, DiskView::usedBytes) + sharedFree(sharing)) / sharing.size());
+  }
+
+  MasterReply.Space space() {
+    ClusterRow cluster = topology.cluster();
+    List<Long> targets =
+        inService.keySet().stream().filter(d -> !topology.lifecycle().draining(d)).toList();
+    long rawUsed = sum(inService.values(), DiskView::usedBytes);
+    long rawFree =
+        sum(
+            byFileSystem(targets).values(),
+            disks -> Math.min(sharedFree(disks), sum(disks, DiskView::freeBytes)));
+    long used = sum(topology.counts().values(), GroupCounts::bytes);
+    long free = cluster.policy().isEmpty() ? 0 : usableFree(Policies.of(cluster.policy()), targets);
+    return new MasterReply.Space(
+        rawUsed + rawFree,
+        rawFree,
+        used + free,
+        free,
+        cluster.files() + cluster.directories(),
+        cluster.policy());
+  }
+
+  /** Finds, by bisection, the most bytes that every block position of the policy can grow by. */
+  private long usableFree(Policy policy, List<Long> targets) {
+    if (targets.size() < policy.minimumBlocks() || topology.disks().size() < policy.width()) {
+      return 0;
+    }
+    int width = Math.min(policy.width(), targets.size()); // writes continue while servers are away
+    Spread spread = Spread.best(topology, targets, width);
+    Pool all = pool(targets);
+    List<List<Pool>> domains =
+        partition(targets, topology::domain).stream()
+            .map(domain -> partition(domain, topology::host).stream().map(this::pool).toList())
+            .toList();
+    long low = 0;
+    long high = all.takes(Long.MAX_VALUE) / width;
+    while (low < high) {
+      long bytes = low + (high - low + 1) / 2;
+      long placed =
+          sum(
+              domains,
+              hosts ->
+                  Math.min(
+                      spread.perDomain() * bytes,
+                      sum(hosts, host -> Math.min(spread.perHost() * bytes, host.takes(bytes)))));
+      if (Math.min(placed, all.takes(bytes)) >= width * bytes) {
+        low = bytes;
+      } else {
+        high = bytes - 1;
+      }
+    }
+    return low * policy.k();
+  }
+
+  /** Some disks, grouped by file system. */
+  private record Pool(Collection<List<DiskView>> fileSystems) {
+    /** The bytes that they can take if each disk takes at most {@code limit}. */
+    long takes(long limit) {
+      return sum(
+          fileSystems,
+          disks ->
+              Math.clamp(
+                  sharedFree(disks) - reserve(disks.getFirst()),
+                  0,
+                  sum(
+                      disks,
+                      d -> d.writable() ? Math.clamp(d.freeBytes() - reserve(d), 0, limit) : 0)));
+    }
+  }
+
+  private static long reserve(DiskView disk) {
+    return Placement.MIN_FREE_BYTES + SpaceReserve.bytes(disk.capacityBytes());
+  }
+
+  private Pool pool(List<Long> disks) {
+    return new Pool(byFileSystem(disks).values());
+  }
+
+  private Map<Long, List<DiskView>> byFileSystem(Collection<Long> disks) {
+    return disks.stream()
+        .map(d -> inService.getOrDefault(d, DiskView.UNKNOWN))
+        .collect(Collectors.groupingBy(DiskView::fileSystem));
+  }
+
+  private static long sharedFree(List<DiskView> disks) {
+    return disks.getFirst().fileSystem() == 0
+        ? Long.MAX_VALUE
+        : disks.stream().mapToLong(DiskView::fileSystemFreeBytes).max().orElse(0);
+  }
+
+  private static Collection<List<Long>> partition(List<Long> disks, LongFunction<String> label) {
+    return disks.stream().collect(Collectors.groupingBy(label::apply)).values();
+  }
+
+  private static <T> long sum(Collection<T> items, ToLongFunction<T> value) {
+    long sum = 0;
+    for (T item : items) {
+      sum += value.applyAsLong(item);
+    }
+    return sum;
+  }
+}

@@ -1,0 +1,78 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/**
+ * How concentrated the blocks of a placement group are.
+ *
+ * @param perDomain the most blocks in one failure domain
+ * @param perHost the most blocks on one host
+ */
+public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
+  /** The spread that a group has once its replacements have finished. */
+  public static Spread of(Topology topology, GroupRow group) {
+    return of(
+        topology, IntStream.range(0, group.members().length).mapToLong(group::target).toArray());
+  }
+
+  public static Spread of(Topology topology, long[] disks) {
+    Map<String, Integer> domains = new HashMap<>();
+    Map<String, Integer> hosts = new HashMap<>();
+    int perDomain = 0;
+    int perHost = 0;
+    for (long disk : disks) {
+      perDomain = Math.max(perDomain, domains.merge(topology.domain(disk), 1, Integer::sum));
+      perHost = Math.max(perHost, hosts.merge(topology.host(disk), 1, Integer::sum));
+    }
+    return new Spread(perDomain, perHost);
+  }
+
+  /** The most even spread of {@code width} blocks over these disks, however full they are. */
+  static Spread best(Topology topology, Collection<Long> disks, int width) {
+    Map<String, Map<String, Integer>> hostsByDomain = new HashMap<>();
+    for (long disk : disks) {
+      hostsByDomain
+          .computeIfAbsent(topology.domain(disk), _ -> new HashMap<>())
+          .merge(topology.host(disk), 1, Integer::sum);
+    }
+    int perDomain = 1;
+    while (perDomain < width && positions(hostsByDomain, perDomain, width) < width) {
+      perDomain++;
+    }
+    // Domains come first: each takes perDomain - 1 blocks even if it has a single host.
+    int perHost = 1;
+    while (perHost < perDomain
+        && (positions(hostsByDomain, perDomain, perHost) < width
+            || positions(hostsByDomain, perDomain - 1, perHost)
+                < positions(hostsByDomain, perDomain - 1, width))) {
+      perHost++;
+    }
+    return new Spread(perDomain, perHost);
+  }
+
+  private static int positions(
+      Map<String, Map<String, Integer>> hostsByDomain, int perDomain, int perHost) {
+    int positions = 0;
+    for (Map<String, Integer> hosts : hostsByDomain.values()) {
+      positions +=
+          Math.min(
+              perDomain, hosts.values().stream().mapToInt(disks -> Math.min(disks, perHost)).sum());
+    }
+    return positions;
+  }
+
+  public boolean worseThan(Spread other) {
+    return compareTo(other) > 0;
+  }
+
+  @Override
+  public int compareTo(Spread other) {
+    return perDomain != other.perDomain
+        ? Integer.compare(perDomain, other.perDomain)
+        : Integer.compare(perHost, other.perHost);
+  }
+}
