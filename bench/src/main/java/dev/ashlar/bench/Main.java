@@ -1,6 +1,8 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.launcher.NettyDefaults;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +35,7 @@ public final class Main {
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      measure a cluster started for the purpose
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
+             ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
       Cases: put, get, small, meta, mixed, tail (a server stands still), degraded, rebuild,
       failover (the leading master is killed), start, machine (what put, get and a sync cost at
@@ -100,11 +103,18 @@ public final class Main {
     try {
       CommandLine line = new DefaultParser().parse(options(), arguments);
       json = line.hasOption("json");
+      if (line.getArgList().equals(List.of("planner"))) {
+        return planner(line);
+      }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       for (String c : cases) {
         if (!CASES.contains(c)) {
           throw new ParseException(
-              "No case is called '" + c + "': use " + String.join(", ", CASES) + " or codec");
+              "No case is called '"
+                  + c
+                  + "': use "
+                  + String.join(", ", CASES)
+                  + ", or one of codec and planner alone");
         }
       }
       Path dir =
@@ -133,6 +143,18 @@ public final class Main {
     } catch (IOException e) {
       System.err.println("ashlar bench: " + e.getMessage());
       return 1;
+    }
+  }
+
+  private static int planner(CommandLine line) throws ParseException {
+    try {
+      PlannerCase.run(
+          number(line, "servers", PlannerCase.DEFAULT_SERVERS),
+          Policy.parse(line.getOptionValue("policy", "rs-6-3")),
+          r -> System.out.println(line.hasOption("json") ? r.json() : r.text()));
+      return 0;
+    } catch (IllegalArgumentException | AshlarException e) {
+      throw new ParseException(String.valueOf(e.getMessage()));
     }
   }
 

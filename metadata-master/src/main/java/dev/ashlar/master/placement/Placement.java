@@ -211,6 +211,11 @@ public final class Placement {
    *     written now
    */
   public List<LogCommand.CreateGroup> missingGroups(Policy policy, boolean urgent) {
+    return missingGroups(policy, urgent, GROUPS_AT_ONCE);
+  }
+
+  /** The same with another limit on the number of commands. */
+  public List<LogCommand.CreateGroup> missingGroups(Policy policy, boolean urgent, int limit) {
     int disks = loads().eligible().size();
     if (disks < policy.width()) {
       return List.of();
@@ -224,8 +229,7 @@ public final class Placement {
     boolean useful =
         writable.stream().noneMatch(Choice::whole)
             && existing < MAX_GROUP_FACTOR * wanted(policy, topology.disks().size());
-    long count =
-        Math.clamp(wanted(policy, disks) - existing, required || useful ? 1 : 0, GROUPS_AT_ONCE);
+    long count = Math.clamp(wanted(policy, disks) - existing, required || useful ? 1 : 0, limit);
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     while (groups.size() < count) {
       long[] members = form(name, policy.width(), topology.cluster().nextGroup() + groups.size());
