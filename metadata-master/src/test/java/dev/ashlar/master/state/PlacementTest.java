@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.placement.BalanceStrategy;
+import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.state.LogCommand.CreateGroup;
@@ -15,9 +17,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -195,5 +199,18 @@ final class PlacementTest {
         assertThrows(
             AshlarException.class, () -> placement(w).choose(RS, 1, new long[0], new Random(1)));
     assertEquals(ErrorCode.UNAVAILABLE, e.code());
+  }
+
+  @Test
+  void roundRobinKeepsItsPositionAcrossPlacements() throws AshlarException {
+    World w = cluster("rs-6-3", 9, 1);
+    makeGroups(w);
+    GroupSelector selector = new GroupSelector(BalanceStrategy.parse("round-robin"));
+    Set<Long> chosen = new HashSet<>();
+    for (int i = 0; i < 20; i++) {
+      chosen.add(
+          new Placement(w.topology(), view, selector).choose(RS, 1, new long[0], new Random(1))[0]);
+    }
+    assertEquals(w.topology().groups().keySet(), chosen);
   }
 }

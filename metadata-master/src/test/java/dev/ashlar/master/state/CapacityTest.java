@@ -1,0 +1,73 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.MasterReply;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The figures of df, compared with what can be written. */
+final class CapacityTest {
+  private static final long MIB = 1 << 20;
+
+  /** Hosts are separated by slashes; the numbers are disk sizes in MiB. */
+  @ParameterizedTest
+  @CsvSource({
+    "rs-2-1, 500/500/5000",
+    "mirror-2, 400/400/400/4000",
+    "rs-2-1, 300 600/900 900/2000 2000",
+    "rs-6-3, 500 500 500 3000/900 900 900 900/900 900 900 900",
+    "rs-3-2, 300 400 500 600 700 800 3000"
+  })
+  void thePromisedSpaceFitsWithFullProtection(String policy, String hardware)
+      throws AshlarException {
+    PlannedCluster c = new PlannedCluster(policy);
+    int host = 0;
+    for (String disks : hardware.split("/", -1)) {
+      host++;
+      for (String size : disks.split(" ", -1)) {
+        c.addDisks("h" + host, "", 1, Long.parseLong(size) * MIB);
+      }
+    }
+    c.settle();
+    int spread = c.mostBlocksOnOneHost();
+    long promised = c.topology().space(c.view()).usableFreeBytes();
+    long chunks = promised / c.world.policy.chunkBytes();
+    for (int i = 0; i < chunks; i++) {
+      c.write(1);
+      c.settle();
+    }
+    assertEquals(chunks, c.settle().totals().whole());
+    assertEquals(spread, c.mostBlocksOnOneHost());
+    MasterReply.Space after = c.topology().space(c.view());
+    assertEquals(
+        chunks * c.world.policy.chunkBytes(), after.usableBytes() - after.usableFreeBytes());
+    assertTrue(after.usableFreeBytes() < promised / 20, after::toString);
+  }
+
+  @Test
+  void aSharedFileSystemCountsOnceAndForeignDataIsNotUsedSpace() {
+    Topology topology = PlannedCluster.of("rs-6-3", 10, 1).topology();
+    MasterReply.Space space =
+        topology.space(_ ->
+            new DiskView(Health.UP, "address", 10_000 * MIB, 3_216 * MIB, MIB, 7, 3_216 * MIB));
+    assertEquals(3_216 * MIB, space.rawFreeBytes());
+    assertEquals(10 * MIB, space.rawBytes() - space.rawFreeBytes());
+    assertEquals(
+        2_000,
+        Math.ceilDiv(space.usableFreeBytes(), MIB),
+        "two thirds of what is left after a reserve of 216 MiB");
+  }
+
+  @Test
+  void nothingFitsOnFewerDisksThanThePolicyNeeds() {
+    PlannedCluster c = PlannedCluster.of("rs-6-3", 2, 4);
+    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+  }
+}

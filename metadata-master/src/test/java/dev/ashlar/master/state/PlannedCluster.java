@@ -1,0 +1,140 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.healing.HealingPlanner;
+import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.Spread;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+
+/** The real state machine and planner, with disks that fill up and workers that always succeed. */
+final class PlannedCluster {
+  static final long GIB = 1L << 30;
+
+  final World world;
+  final Map<Long, Health> health = new HashMap<>();
+  final List<RebuildTask> completed = new ArrayList<>();
+  HealingPlanner planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
+  long nowNs;
+  private final Random random = new Random(1);
+  private long nextDisk = 0x1000;
+  private int files;
+
+  PlannedCluster(String policy) {
+    world = new World(new MemoryStore(), policy);
+    world.open(World.CLIENT);
+  }
+
+  /** Hosts h1, h2, ... with equal disks of 4 GiB. */
+  static PlannedCluster of(String policy, int hosts, int disksEach) {
+    PlannedCluster cluster = new PlannedCluster(policy);
+    for (int h = 1; h <= hosts; h++) {
+      cluster.addDisks("h" + h, "", disksEach, 4 * GIB);
+    }
+    cluster.settle();
+    return cluster;
+  }
+
+  void addDisks(String host, String domain, int count, long bytes) {
+    world.apply(new LogCommand.RegisterServer(host, host + ":1", domain));
+    for (int d = 0; d < count; d++) {
+      long id = nextDisk++;
+      world.apply(new LogCommand.RegisterDisk(id, host, "/d" + id, "", bytes));
+    }
+  }
+
+  void setHost(String host, Health state) {
+    topology().disksOf(host).forEach(d -> health.put(d, state));
+  }
+
+  Topology topology() {
+    return world.topology();
+  }
+
+  ClusterView view() {
+    Topology topology = topology();
+    Map<Long, Long> blocks = topology.blocksByDisk();
+    return disk -> {
+      long capacity = topology.disks().get(disk).capacityBytes();
+      Health state =
+          topology.lifecycle().excluded(disk) ? Health.LOST : health.getOrDefault(disk, Health.UP);
+      return new DiskView(
+          state,
+          "address",
+          capacity,
+          capacity - blocks.getOrDefault(disk, 0L) * world.policy.blockBytes());
+    };
+  }
+
+  long blocksOn(String host) {
+    Map<Long, Long> blocks = topology().blocksByDisk();
+    return topology().disksOf(host).stream().mapToLong(d -> blocks.getOrDefault(d, 0L)).sum();
+  }
+
+  /** Writes files of one whole chunk, leaving out the blocks of unwritable disks. */
+  void write(int count) throws AshlarException {
+    Topology topology = topology();
+    ClusterView view = view();
+    for (long group :
+        new Placement(topology, view).choose(world.policy, count, new long[0], random)) {
+      long skipped = 0;
+      for (int i = 0; i < world.policy.width(); i++) {
+        skipped |= view.disk(topology.groups().get(group).target(i)).writable() ? 0 : 1L << i;
+      }
+      MasterReply.Opened file = world.create(Attr.ROOT, "f" + files++);
+      long size = world.policy.chunkBytes();
+      World.attr(
+          world.commit(
+              file,
+              size,
+              true,
+              world.sealed(world.allocate(file, 0, 1, true, group).getFirst(), size, skipped)));
+    }
+  }
+
+  /** One round of the leader's duties, four seconds after the previous one. */
+  HealingPlanner.Plan step() {
+    nowNs += 4_000_000_000L;
+    new Placement(topology(), view()).missingGroups(world.policy, false).forEach(world::apply);
+    HealingPlanner.Plan plan =
+        world.read(txn -> planner.plan(txn, topology(), view(), _ -> false, _ -> true, nowNs));
+    plan.commands().forEach(command -> World.done(world.apply(command)));
+    world.apply(
+        new LogCommand.BlocksRebuilt(
+            plan.tasks().stream()
+                .map(t -> new LogCommand.DiskBlock(t.group(), t.block(), t.disk()))
+                .toList()));
+    completed.addAll(plan.tasks());
+    return plan;
+  }
+
+  /** Runs until the planner has been idle for longer than its initial grace period. */
+  HealingPlanner.Plan settle() {
+    for (int round = 0; round < 300; round++) {
+      HealingPlanner.Plan plan = step();
+      if (plan.settled() && plan.commands().isEmpty() && plan.tasks().isEmpty()) {
+        return plan;
+      }
+    }
+    throw new AssertionError("The planner does not come to rest");
+  }
+
+  int mostBlocksOnOneHost() {
+    Topology topology = topology();
+    return topology.groups().values().stream()
+        .mapToInt(g -> Spread.of(topology, g.members()).perHost())
+        .max()
+        .orElseThrow();
+  }
+}
