@@ -25,6 +25,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /**
  * Servers, disks and groups as of one transaction: small enough to load whole. Immutable.
@@ -103,6 +105,14 @@ public record Topology(
   public String host(long disk) {
     DiskRow d = disks.get(disk);
     return d == null ? domain(disk) : d.server();
+  }
+
+  /** The ids of a server's disks. */
+  public Set<Long> disksOf(String server) {
+    return disks.values().stream()
+        .filter(d -> d.server().equals(server))
+        .map(DiskRow::id)
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   /** Whether the disk's server is in maintenance. */

@@ -157,6 +157,9 @@ final class ConvergenceTest {
   void growthEvensOutUsageAndNeverWeakensTheSpread() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 4);
     c.write(400);
+    c.planner =
+        new HealingPlanner(
+            HealingPlanner.Limits.DEFAULT, new PlacementSettings(BalanceStrategy.RANDOM, true, 0));
     c.addDisks("h1", "", 1, 8 * GIB);
     for (int round = 0; round < 60; round++) {
       assertEquals(0, c.step().totals().pendingBlocks(), "rebalancing is not a rebuild");
