@@ -37,6 +37,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -519,6 +520,13 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   public MasterReply.Space statfs() throws AshlarException {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);
+  }
+
+  /** Returns the servers and disks, with the progress of drains. */
+  public Inventory inventory() throws AshlarException {
+    return masters
+        .query(new MasterRequest.GetInventory(), MasterReply.InventoryReply.class)
+        .inventory();
   }
 
   public ClusterStatus status() throws AshlarException {

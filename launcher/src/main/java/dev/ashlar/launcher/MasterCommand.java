@@ -4,6 +4,8 @@ import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.master.leader.Timing;
+import dev.ashlar.master.placement.BalanceStrategy;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
@@ -101,6 +103,16 @@ final class MasterCommand implements CliCommand {
         ServerArguments.option("key-age", "TIME", "between new token keys (default 1d)"));
     options.addOption(
         ServerArguments.option(
+            "balance",
+            "STRATEGY",
+            "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"));
+    options.addOption(
+        ServerArguments.option(
+            "rebalance-rate",
+            "SIZE",
+            "bytes per second that rebalancing may write to one chunk server, or 'off' (default 32m)"));
+    options.addOption(
+        ServerArguments.option(
             "rebuild-rate",
             "SIZE",
             "most bytes per second that rebuilds write to one chunk server (default no limit)"));
@@ -186,7 +198,8 @@ final class MasterCommand implements CliCommand {
           a.on("join"),
           policy,
           timing(a),
-          raftSettings(a));
+          raftSettings(a),
+          placement(a));
     } catch (IllegalArgumentException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);
     }
@@ -241,6 +254,15 @@ final class MasterCommand implements CliCommand {
         a.duration("token-life", t.tokenLife()),
         a.duration("key-age", t.keyAge()),
         a.size("rebuild-rate", t.rebuildBytesPerSecond()));
+  }
+
+  private static PlacementSettings placement(ServerArguments a) throws UsageException {
+    PlacementSettings defaults = PlacementSettings.DEFAULT;
+    boolean rebalance = !a.text("rebalance-rate", "").equalsIgnoreCase("off");
+    return new PlacementSettings(
+        BalanceStrategy.parse(a.text("balance", defaults.strategy().label())),
+        rebalance,
+        rebalance ? a.size("rebalance-rate", defaults.rebalanceBytesPerSecond()) : 0);
   }
 
   private static RaftSettings raftSettings(ServerArguments a) throws UsageException {

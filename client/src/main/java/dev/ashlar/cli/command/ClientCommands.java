@@ -33,6 +33,8 @@ public final class ClientCommands {
                 new FsckCommand(),
                 new UpgradeCommand(),
                 new WaitHealthyCommand(),
+                new ServerCommand(),
+                new DiskCommand(),
                 new MastersCommand())));
   }
 }

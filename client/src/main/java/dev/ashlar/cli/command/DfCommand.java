@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.function.LongFunction;
 import org.apache.commons.cli.Options;
 
-/** df: room in the cluster. */
+/** df: raw and usable capacity. */
 public final class DfCommand implements CliCommand {
   @Override
   public String name() {
@@ -23,7 +23,7 @@ public final class DfCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "show the room on all disks, and what fits of files";
+    return "show raw and usable capacity";
   }
 
   @Override
@@ -33,14 +33,19 @@ public final class DfCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "'raw' is what the disks hold, redundancy included; 'files' is what that means for files under the cluster's policy.";
+    return
+"""
+'raw' counts bytes on the disks, including redundancy. 'files' counts file data: its free space
+is the amount that fits under the cluster's policy with full redundancy and an even spread
+over hosts. 'used' is Ashlar's own data, and 'size' is used plus free.
+""";
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOption("h", "human", false, "sizes as 1.5 TiB")
-        .addOption(Opt.flag("json", "one JSON object"));
+        .addOption("h", "human", false, "print sizes such as 1.5 TiB")
+        .addOption(Opt.flag("json", "print one JSON object"));
   }
 
   @Override

@@ -196,22 +196,6 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
   }
 
   private void table(List<String> head, List<List<String>> rows) {
-    int[] width = new int[head.size()];
-    for (int c = 0; c < width.length; c++) {
-      width[c] = head.get(c).length();
-      for (List<String> row : rows) {
-        width[c] = Math.max(width[c], row.get(c).length());
-      }
-    }
-    row(head, width);
-    rows.forEach(r -> row(r, width));
-  }
-
-  private void row(List<String> cells, int[] width) {
-    StringBuilder line = new StringBuilder();
-    for (int c = 0; c < width.length; c++) {
-      line.append(cells.get(c)).repeat(' ', width[c] - cells.get(c).length() + 2);
-    }
-    out.println(line.toString().stripTrailing());
+    TextTable.print(out, head, rows);
   }
 }

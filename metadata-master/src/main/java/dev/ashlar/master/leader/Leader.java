@@ -61,6 +61,7 @@ public final class Leader {
   private final Reports reports;
   private final Healing healing;
   private final GroupSelector selector;
+  private final LifecycleService lifecycle;
   private final Deleting deleting;
   private final Housekeeping housekeeping;
   private final Map<LogCommand, Long> proposed = new HashMap<>();
@@ -117,6 +118,9 @@ public final class Leader {
     healing =
         new Healing(metadata, liveness, board, strays, signing, config.placement(), clock, poke);
     selector = new GroupSelector(config.placement().strategy());
+    lifecycle = new LifecycleService(metadata, liveness, healing, admission);
+    health.register(lifecycle::healthReasons);
+    health.register(_ -> healing.healthReasons());
     deleting =
         new Deleting(
             metadata, liveness, board, leases::pinned, timing.leaseTimeout().toNanos(), clock);
@@ -128,6 +132,10 @@ public final class Leader {
 
   Liveness liveness() {
     return liveness;
+  }
+
+  public LifecycleService lifecycle() {
+    return lifecycle;
   }
 
   Healing healing() {
@@ -179,6 +187,7 @@ public final class Leader {
     }
     duty("look after leases", leases::run);
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
+    duty("track drains and maintenance", () -> lifecycle.run(topology));
     duty("heal", () -> healing.run(topology));
     duty("delete", () -> deleting.run(topology));
   }
@@ -212,7 +221,7 @@ public final class Leader {
       board.restarted(h.server());
     }
     if (!DiskAdmission.isFormatting(h, topology)) {
-      heard.commands().forEach(this::proposeOnce);
+      heard.commands().stream().filter(topology.lifecycle()::admits).forEach(this::proposeOnce);
     }
     content.heard(h);
     reports.doubt(h.bad());

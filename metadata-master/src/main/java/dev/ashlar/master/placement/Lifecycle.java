@@ -37,7 +37,6 @@ public final class Lifecycle {
   public record DiskModeRow(long disk, DiskMode mode, long initialBlocks) {}
 
   /**
-   * @param initialBlocks blocks on the server when its drain began
    * @param maintenanceUntilMs wall-clock end of its maintenance, 0 if there is none
    * @param removedProcess start time of the process that was removed; a later process of the same
    *     name joins as a new server
@@ -45,20 +44,19 @@ public final class Lifecycle {
   public record ServerModeRow(
       String server,
       boolean draining,
-      long initialBlocks,
       long maintenanceUntilMs,
       boolean removed,
       long removedProcess) {
     public static ServerModeRow active(String server) {
-      return new ServerModeRow(server, false, 0, 0, false, 0);
+      return new ServerModeRow(server, false, 0, false, 0);
     }
 
-    public ServerModeRow withDrain(long blocks) {
-      return new ServerModeRow(server, true, blocks, maintenanceUntilMs, removed, removedProcess);
+    public ServerModeRow withDrain() {
+      return new ServerModeRow(server, true, maintenanceUntilMs, removed, removedProcess);
     }
 
     public ServerModeRow withMaintenanceUntil(long untilMs) {
-      return new ServerModeRow(server, draining, initialBlocks, untilMs, removed, removedProcess);
+      return new ServerModeRow(server, draining, untilMs, removed, removedProcess);
     }
   }
 

@@ -66,16 +66,17 @@ public final class MovePlanner {
    * @param rebalance whether to even out disk usage too
    */
   public Moves plan(Set<Long> changing, boolean rebalance) {
-    for (GroupRow group : topology.groups().values()) {
-      if (!changing.contains(group.id())) {
-        spread(group);
-      }
-    }
+
     for (DiskLoad disk : loads.all()) {
       if (topology.lifecycle().draining(disk.id)) {
         disk.slots.stream()
             .filter(slot -> !changing.contains(slot.group().id()))
             .forEach(slot -> drain(slot, disk));
+      }
+    }
+    for (GroupRow group : topology.groups().values()) {
+      if (!changing.contains(group.id())) {
+        spread(batch.current(group));
       }
     }
     if (rebalance) {
@@ -160,6 +161,9 @@ public final class MovePlanner {
       ReplacementState state = ReplacementState.of(group, i);
       DiskLoad disk = loads.get(group.target(i));
       boolean memberAvailable = view.disk(group.members()[i]).health().readable();
+      if (topology.lifecycle().draining(disk.id) && !blockedDrains.containsKey(disk.id)) {
+        return; // the slot that must leave anyway takes the better place
+      }
       if (state != ReplacementState.NONE && state != ReplacementState.MOVING && memberAvailable) {
         return; // the slot is about to return to its member
       }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.LifecycleService;
 import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.LogCommand;
@@ -100,6 +101,8 @@ final class Front implements RpcHandler {
     }
     switch (request) {
       case MasterRequest.Submit s -> submit(r, s, node, leader);
+      case MasterRequest.Administer a when LifecycleService.handles(a) ->
+          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
       case MasterRequest.Administer a -> administer(r, a, node);
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
       case MasterRequest.ReportBad b ->
@@ -169,6 +172,8 @@ final class Front implements RpcHandler {
       case MasterRequest.GetToken _ ->
           new MasterReply.TokenReply(
               leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));
+      case MasterRequest.GetInventory _ ->
+          new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
       case MasterRequest.StatFs _ -> node.metadata().topology().space(leader.view());
       case MasterRequest.GetLayout l -> layout(l, node, leader);
       case MasterRequest.Open o -> open(o, node, leader);
@@ -319,10 +324,12 @@ final class Front implements RpcHandler {
   }
 
   private void administer(RpcRequest r, MasterRequest.Administer a, Node node) {
+    onAdminThread(r, () -> new MasterReply.Text(node.administration().run(a)), node);
+  }
+
+  private void onAdminThread(RpcRequest r, Work work, Node node) {
     try {
-      pools
-          .admin()
-          .execute(() -> finish(r, () -> new MasterReply.Text(node.administration().run(a)), node));
+      pools.admin().execute(() -> finish(r, work, node));
     } catch (RejectedExecutionException e) {
       r.fail(ErrorCode.RETRY, "Another administrative action is under way");
     }

@@ -1,5 +1,7 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.placement.Lifecycle.DiskModeRow;
+import dev.ashlar.master.placement.Lifecycle.ServerModeRow;
 import dev.ashlar.master.state.table.DiskSite;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.Command;
@@ -69,6 +71,14 @@ public sealed interface LogCommand {
    */
   @Tag(5)
   record SetDiskState(long disk, DiskState state) implements LogCommand {}
+
+  /** Records an operator's decision about servers and disks. */
+  @Tag(1100)
+  record SetModes(List<ServerModeRow> servers, List<DiskModeRow> disks) implements LogCommand {}
+
+  /** Ends a server's maintenance, unless its deadline is no longer {@code untilMs}. */
+  @Tag(1101)
+  record EndMaintenance(String server, long untilMs) implements LogCommand {}
 
   /** Replaces what is remembered of a disk path. */
   @Tag(1300)

@@ -132,6 +132,8 @@ public final class MetadataState {
       }
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
+      case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
+      case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);
       case LogCommand.CreateGroup m -> groups.create(m);
       case LogCommand.StartReplacement m -> groups.start(m);
       case LogCommand.CancelReplacement m -> groups.cancel(m);

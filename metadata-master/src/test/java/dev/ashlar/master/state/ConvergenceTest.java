@@ -98,7 +98,8 @@ final class ConvergenceTest {
         case 3 -> c.planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
         default ->
             c.setHost(
-                "h" + random.nextInt(5), Health.values()[random.nextInt(Health.values().length)]);
+                "h" + random.nextInt(5),
+                List.of(Health.values()).get(random.nextInt(Health.values().length)));
       }
       for (int steps = random.nextInt(5); steps > 0; steps--) {
         c.step();

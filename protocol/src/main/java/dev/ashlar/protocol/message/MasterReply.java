@@ -51,6 +51,9 @@ public sealed interface MasterReply extends Message {
   /** Bytes 0 to {@code length} of a file are those from {@code offset} of chunk 0 of a pack. */
   record Slice(Attr pack, ChunkPlace chunk, long offset, long length) {}
 
+  @Tag(1150)
+  record InventoryReply(Inventory inventory) implements MasterReply {}
+
   /** Raw bytes of all disks, and what fits of files under the cluster's policy. */
   @Tag(310)
   record Space(

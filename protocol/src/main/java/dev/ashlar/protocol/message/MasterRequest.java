@@ -66,6 +66,10 @@ public sealed interface MasterRequest extends Message {
   @Tag(109)
   record StatFs() implements MasterRequest {}
 
+  /** Answered by {@link MasterReply.InventoryReply}. */
+  @Tag(1100)
+  record GetInventory() implements MasterRequest {}
+
   /**
    * Answered by {@link MasterReply.StatusReply}; any master answers for itself, only the leader for
    * the cluster.

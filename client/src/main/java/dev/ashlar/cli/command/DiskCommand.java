@@ -1,0 +1,100 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.message.Inventory;
+import java.util.List;
+import java.util.Optional;
+
+/** disk: lists disks and takes them into and out of service. */
+final class DiskCommand extends LifecycleCommand {
+  @Override
+  public String name() {
+    return "disk";
+  }
+
+  @Override
+  public String summary() {
+    return "list, drain, fail, accept or remove disks";
+  }
+
+  @Override
+  public String arguments() {
+    return String.join("|", actions()) + " [DISK]";
+  }
+
+  @Override
+  public String details() {
+    return
+"""
+list         show each disk's state and the progress of drains
+drain DISK   move all its blocks to other disks, in the background
+fail DISK    stop using it at once and rebuild its blocks elsewhere
+accept DISK  use a blank path that was held back as a new, empty disk
+resume DISK  undo drain, fail or remove
+remove DISK  forget a drained or failed disk
+DISK is SERVER:PATH, or a hexadecimal id (four or more leading digits are enough).
+An action that would make data unreadable is refused unless --force is given.
+""";
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of(
+        "bin/ashlar disk drain 7c6a8272 --wait", "bin/ashlar disk accept server-3:/data/2");
+  }
+
+  @Override
+  List<String> actions() {
+    return List.of("list", "drain", "fail", "accept", "resume", "remove");
+  }
+
+  @Override
+  List<?> entries(Inventory inventory) {
+    return inventory.disks();
+  }
+
+  @Override
+  List<String> columns() {
+    return List.of("disk", "server", "path", "state", "mode", "used", "size", "blocks", "notes");
+  }
+
+  @Override
+  List<List<String>> rows(Inventory inventory) {
+    return inventory.disks().stream().map(DiskCommand::row).toList();
+  }
+
+  private static List<String> row(Inventory.Disk d) {
+    return List.of(
+        d.id().isEmpty() ? "-" : d.id(),
+        d.server(),
+        d.path(),
+        d.state(),
+        d.mode(),
+        Sizes.human(d.usedBytes()),
+        Sizes.human(d.capacityBytes()),
+        Long.toString(d.blocks()),
+        notes(progress(d.drain()), d.note()));
+  }
+
+  @Override
+  Optional<Inventory.Drain> drainOf(Inventory inventory, String target) throws AshlarException {
+    List<Inventory.Disk> disks = inventory.disks().stream().filter(d -> !d.id().isEmpty()).toList();
+    String id =
+        target.contains(":")
+            ? ""
+            : DiskName.id(
+                DiskName.resolve(
+                    target, disks.stream().map(d -> Long.parseUnsignedLong(d.id(), 16)).toList()));
+    return disks.stream()
+        .filter(d -> d.drain() != null && (d.id().equals(id) || isAt(d, target)))
+        .findFirst()
+        .map(Inventory.Disk::drain);
+  }
+
+  private static boolean isAt(Inventory.Disk disk, String target) {
+    String location = disk.server() + ":" + disk.path();
+    return target.equals(location) || target.equals(location + "/");
+  }
+}

@@ -1,0 +1,176 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.disks.DiskAdmission;
+import dev.ashlar.master.health.DiskNames;
+import dev.ashlar.master.lifecycle.DrainProgress;
+import dev.ashlar.master.lifecycle.InventoryBuilder;
+import dev.ashlar.master.lifecycle.LifecycleActions;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Lifecycle;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.DiskHold;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterRequest;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves {@code ashlar server} and {@code ashlar disk}, and ends maintenance on time. Actions run
+ * one at a time on the admin thread, so each safety check sees the result of the previous action.
+ */
+public final class LifecycleService {
+  private static final Logger LOG = LoggerFactory.getLogger(LifecycleService.class);
+
+  private final Metadata metadata;
+  private final Liveness liveness;
+  private final Healing healing;
+  private final DiskAdmission admission;
+
+  /** Disks whose drain was unfinished in the previous round. Duty thread only. */
+  private final Set<Long> draining = new HashSet<>();
+
+  LifecycleService(Metadata metadata, Liveness liveness, Healing healing, DiskAdmission admission) {
+    this.metadata = metadata;
+    this.liveness = liveness;
+    this.healing = healing;
+    this.admission = admission;
+  }
+
+  public static boolean handles(MasterRequest.Administer request) {
+    return request.action().startsWith("server-") || request.action().startsWith("disk-");
+  }
+
+  /**
+   * Runs an action. Its arguments are the target, for maintenance the milliseconds, and optionally
+   * "force".
+   */
+  public String administer(MasterRequest.Administer request) throws AshlarException {
+    List<String> arguments = request.arguments();
+    int operands = request.action().equals("server-maintenance") ? 2 : 1;
+    boolean force = arguments.size() == operands + 1 && arguments.getLast().equals("force");
+    if (arguments.size() != operands && !force) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "Wrong number of arguments for " + request.action());
+    }
+    metadata.barrier();
+    liveness.topology(metadata.reload());
+    ClusterView view = liveness.snapshot();
+    if (request.action().equals("disk-accept")) {
+      return accept(arguments.getFirst(), view, force);
+    }
+    FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Managing servers and disks");
+    LifecycleActions.Decision decision =
+        metadata.read(txn -> decide(new LifecycleActions(txn, view, force), request));
+    metadata.decide(decision.command());
+    liveness.topology(metadata.reload());
+    decision.command().disks().forEach(row -> liveness.compareSoon(row.disk()));
+    decision.message().lines().forEach(line -> LOG.info("{}{}", line, force ? " (forced)" : ""));
+    return decision.message();
+  }
+
+  private LifecycleActions.Decision decide(
+      LifecycleActions actions, MasterRequest.Administer request) throws AshlarException {
+    String target = request.arguments().getFirst();
+    return switch (request.action()) {
+      case "server-drain" -> actions.drainServer(target);
+      case "server-maintenance" ->
+          actions.maintainServer(
+              target, millis(request.arguments().get(1)), metadata.world().wallMs());
+      case "server-resume" -> actions.resumeServer(target);
+      case "server-remove" -> actions.removeServer(target);
+      case "disk-drain" -> actions.drainDisk(target);
+      case "disk-fail" -> actions.failDisk(target);
+      case "disk-resume" -> actions.resumeDisk(target);
+      case "disk-remove" -> actions.removeDisk(target);
+      default ->
+          throw new AshlarException(ErrorCode.INVALID, "Unknown action '" + request.action() + "'");
+    };
+  }
+
+  private static Duration millis(String text) throws AshlarException {
+    try {
+      return Duration.ofMillis(Long.parseLong(text));
+    } catch (NumberFormatException e) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "'" + text + "' is not a number of milliseconds", e);
+    }
+  }
+
+  private String accept(String target, ClusterView view, boolean force) throws AshlarException {
+    List<DiskHold> holds = admission.held();
+    DiskHold hold =
+        metadata.read(txn -> new LifecycleActions(txn, view, force).acceptable(target, holds));
+    admission.accept(hold.server(), hold.path());
+    return "Accepted " + hold.path() + " on " + hold.server() + " as a new, empty disk";
+  }
+
+  public Inventory inventory(ClusterStatus status) {
+    return new InventoryBuilder(metadata.topology(), healing.movement())
+        .build(status, admission.held(), metadata.world().wallMs());
+  }
+
+  void run(Topology topology) {
+    Lifecycle lifecycle = topology.lifecycle();
+    for (String server : topology.servers().keySet()) {
+      long untilMs = lifecycle.maintenanceUntilMs(server);
+      if (untilMs != 0 && untilMs <= metadata.world().wallMs()) {
+        var _ =
+            metadata
+                .propose(new LogCommand.EndMaintenance(server, untilMs))
+                .thenRun(() -> LOG.info("The maintenance period of server {} has ended", server));
+      }
+    }
+    draining.retainAll(lifecycle.drainingDisks());
+    if (!lifecycle.drainingDisks().isEmpty()) {
+      DrainProgress progress = new DrainProgress(topology, Map.of());
+      for (long disk : lifecycle.drainingDisks()) {
+        if (progress.inUse(disk)) {
+          draining.add(disk);
+        } else if (draining.remove(disk)) {
+          LOG.info("Disk {} is drained and can be removed", DiskNames.of(topology, disk));
+        }
+      }
+    }
+  }
+
+  List<HealthReason> healthReasons(Topology topology) {
+    List<HealthReason> reasons = new ArrayList<>();
+    for (String server : topology.servers().keySet()) {
+      long untilMs = topology.lifecycle().maintenanceUntilMs(server);
+      if (untilMs != 0) {
+        reasons.add(
+            HealthReason.warn(
+                "SERVER_IN_MAINTENANCE",
+                "Server "
+                    + server
+                    + " is in maintenance until "
+                    + Instant.ofEpochSecond(untilMs / 1000)
+                    + ": its blocks are not rebuilt while it is away",
+                "Run 'ashlar server resume " + server + "' when the work is done"));
+      }
+    }
+    healing
+        .movement()
+        .blockedDrains()
+        .forEach((disk, reason) ->
+            reasons.add(
+                HealthReason.warn(
+                    "DRAIN_BLOCKED",
+                    "Disk " + DiskNames.of(topology, disk) + " cannot be drained: " + reason,
+                    "Add disks, or end the drain with 'ashlar server resume' or 'ashlar disk resume'")));
+    return reasons;
+  }
+}

@@ -1,0 +1,352 @@
+package dev.ashlar.master.lifecycle;
+
+import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Lifecycle;
+import dev.ashlar.master.placement.Lifecycle.DiskMode;
+import dev.ashlar.master.placement.Lifecycle.DiskModeRow;
+import dev.ashlar.master.placement.Lifecycle.ServerModeRow;
+import dev.ashlar.master.placement.MovePlanner;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.ServerRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.DiskHold;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Checks an operator's request against one read transaction and turns it into a command. Every
+ * action can be repeated safely.
+ */
+public final class LifecycleActions {
+  private static final Duration MAX_MAINTENANCE = Duration.ofDays(30);
+
+  /** A command to propose, and the message for the operator once it is applied. */
+  public record Decision(LogCommand.SetModes command, String message) {}
+
+  private final ReadTxn txn;
+  private final Topology topology;
+  private final Lifecycle lifecycle;
+  private final ClusterView view;
+  private final DrainProgress progress;
+  private final boolean force;
+
+  /** Includes removed disks. */
+  private final List<DiskRow> allDisks;
+
+  /**
+   * @param force whether to skip the safety checks
+   */
+  public LifecycleActions(ReadTxn txn, ClusterView view, boolean force) {
+    this.txn = txn;
+    this.view = view;
+    this.force = force;
+    topology = Topology.load(txn);
+    lifecycle = topology.lifecycle();
+    progress = new DrainProgress(topology, Map.of());
+    allDisks =
+        new Tables(txn)
+            .all(DiskRow.class, Table.DISKS.key()).stream().map(Tables.Found::row).toList();
+  }
+
+  public Decision drainServer(String name) throws AshlarException {
+    ServerModeRow mode = presentServer(name);
+    Set<Long> disks = topology.disksOf(name);
+    String warning = mode.draining() ? "" : checkDrain("server " + name, disks);
+    return decision(
+        mode.withDrain(),
+        disks.stream().map(d -> drainStart(d, lifecycle.disk(d).mode())).toList(),
+        "Draining server " + name + ": " + progress.blocks(disks) + " blocks to move" + warning);
+  }
+
+  public Decision maintainServer(String name, Duration duration, long nowMs)
+      throws AshlarException {
+    ServerModeRow mode = presentServer(name);
+    if (!duration.isPositive() || duration.compareTo(MAX_MAINTENANCE) > 0) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Maintenance must last longer than 0 and at most " + MAX_MAINTENANCE.toDays() + " days");
+    }
+    Set<Long> disks = topology.disksOf(name);
+    checkLoss("put server " + name + " into maintenance", disks);
+    long untilMs = nowMs + duration.toMillis();
+    return decision(
+        mode.withMaintenanceUntil(untilMs),
+        List.of(),
+        "Server "
+            + name
+            + " is in maintenance until "
+            + Instant.ofEpochSecond(untilMs / 1000)
+            + "; it can be stopped without a rebuild"
+            + writeWarning(disks));
+  }
+
+  /** Ends maintenance; without maintenance, ends a drain or undoes a removal. */
+  public Decision resumeServer(String name) throws AshlarException {
+    boolean removed = lifecycle.server(name).removed();
+    ServerModeRow mode = removed ? lifecycle.server(name) : presentServer(name);
+    if (mode.draining() && lifecycle.inMaintenance(name)) {
+      return decision(
+          mode.withMaintenanceUntil(0),
+          List.of(),
+          "Server "
+              + name
+              + " has left maintenance and is still draining; resume it again to end the drain");
+    }
+    List<DiskModeRow> disks =
+        allDisks.stream()
+            .filter(d -> d.server().equals(name))
+            .filter(d -> removed || lifecycle.disk(d.id()).mode() == DiskMode.ACTIVE)
+            .map(d -> new DiskModeRow(d.id(), DiskMode.ACTIVE, 0))
+            .toList();
+    return decision(
+        ServerModeRow.active(name), disks, "Server " + name + " is back in normal service");
+  }
+
+  public Decision removeServer(String name) throws AshlarException {
+    String message = "Server " + name + " is removed and can be shut down";
+    if (lifecycle.server(name).removed() && !topology.servers().containsKey(name)) {
+      return decision(lifecycle.server(name), List.of(), message);
+    }
+    ServerRow server = server(name);
+    Set<Long> disks = topology.disksOf(name);
+    checkRemoval("server", name, disks);
+    return decision(
+        new ServerModeRow(name, false, 0, true, server.startedMs()),
+        disks.stream().map(d -> new DiskModeRow(d, DiskMode.REMOVED, 0)).toList(),
+        message + lossNotes(disks));
+  }
+
+  public Decision drainDisk(String text) throws AshlarException {
+    DiskRow disk = disk(text);
+    if (lifecycle.excluded(disk.id())) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Disk "
+              + name(disk)
+              + " is marked as failed or removed, so its blocks are rebuilt without a drain");
+    }
+    Set<Long> disks = Set.of(disk.id());
+    String warning = lifecycle.draining(disk.id()) ? "" : checkDrain("disk " + name(disk), disks);
+    return decision(
+        drainStart(disk.id(), DiskMode.DRAINING),
+        "Draining disk "
+            + name(disk)
+            + ": "
+            + progress.blocks(disks)
+            + " blocks to move"
+            + warning);
+  }
+
+  public Decision failDisk(String text) throws AshlarException {
+    DiskRow disk = disk(text);
+    if (lifecycle.removed(disk.id())) {
+      return removeDisk(text);
+    }
+    checkLoss("fail disk " + name(disk), Set.of(disk.id()));
+    return decision(
+        new DiskModeRow(disk.id(), DiskMode.FAILED, 0),
+        "Disk " + name(disk) + " is marked as failed" + lossNotes(Set.of(disk.id())));
+  }
+
+  public Decision removeDisk(String text) throws AshlarException {
+    DiskRow disk = disk(text);
+    checkRemoval("disk", DiskName.id(disk.id()), Set.of(disk.id()));
+    return decision(
+        new DiskModeRow(disk.id(), DiskMode.REMOVED, 0),
+        "Disk " + name(disk) + " is removed" + lossNotes(Set.of(disk.id())));
+  }
+
+  public Decision resumeDisk(String text) throws AshlarException {
+    DiskRow disk = disk(text);
+    return decision(
+        new DiskModeRow(disk.id(), DiskMode.ACTIVE, 0),
+        "Disk "
+            + name(disk)
+            + (lifecycle.serverDraining(disk.server())
+                ? " keeps draining until 'ashlar server resume " + disk.server() + "'"
+                : " may be used again"));
+  }
+
+  /**
+   * Finds a held-back path, and checks that the data can do without the disk that used to be there.
+   */
+  public DiskHold acceptable(String text, List<DiskHold> holds) throws AshlarException {
+    DiskRow previous = text.contains(":") ? null : disk(text);
+    String location =
+        previous == null ? withoutTrailingSlash(text) : previous.server() + ":" + previous.path();
+    DiskHold hold =
+        holds.stream()
+            .filter(h -> location.equals(h.server() + ":" + h.path()))
+            .findFirst()
+            .orElseThrow(() ->
+                new AshlarException(
+                    ErrorCode.NOT_FOUND,
+                    "'" + text + "' is not held back: see 'ashlar disk list'"));
+    LossAnalysis.Impact impact = new LossAnalysis(txn, topology, view).impact(Set.of(hold.disk()));
+    if (!impact.safe()) {
+      refuse(
+          "accept " + location + " as a new disk",
+          "without the disk that was there, " + impact.describe(),
+          "Mount that disk");
+    }
+    return hold;
+  }
+
+  private static String withoutTrailingSlash(String location) {
+    return location.replaceFirst("(?<!:)/$", "");
+  }
+
+  /** Finds a disk by its id, a unique prefix of it, or SERVER:PATH. */
+  private DiskRow disk(String text) throws AshlarException {
+    if (!text.contains(":")) {
+      long id = DiskName.resolve(text, allDisks.stream().map(DiskRow::id).toList());
+      return allDisks.stream().filter(d -> d.id() == id).findFirst().orElseThrow();
+    }
+    String location = withoutTrailingSlash(text);
+    List<DiskRow> matches =
+        allDisks.stream().filter(d -> location.equals(d.server() + ":" + d.path())).toList();
+    List<DiskRow> present = matches.stream().filter(d -> !lifecycle.removed(d.id())).toList();
+    List<DiskRow> candidates = present.isEmpty() ? matches : present;
+    if (candidates.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, "No disk is at '" + text + "': see 'ashlar disk list'");
+    }
+    if (candidates.size() > 1) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Several disks have been at '" + text + "': give an id from 'ashlar disk list'");
+    }
+    return candidates.getFirst();
+  }
+
+  private ServerRow server(String name) throws AshlarException {
+    ServerRow server = topology.servers().get(name);
+    if (server == null) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, "No server is named '" + name + "': see 'ashlar server list'");
+    }
+    return server;
+  }
+
+  /** The mode of a server that is not removed. One that rejoined after a removal starts afresh. */
+  private ServerModeRow presentServer(String name) throws AshlarException {
+    if (lifecycle.serverRemoved(name, server(name).startedMs())) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Server " + name + " is removed: 'ashlar server resume " + name + "' brings it back");
+    }
+    return lifecycle.server(name).removed() ? ServerModeRow.active(name) : lifecycle.server(name);
+  }
+
+  private DiskModeRow drainStart(long disk, DiskMode mode) {
+    return new DiskModeRow(
+        disk,
+        mode,
+        lifecycle.draining(disk)
+            ? lifecycle.disk(disk).initialBlocks()
+            : progress.blocks(Set.of(disk)));
+  }
+
+  /** Refuses a drain that cannot finish. Returns a warning to append to the message, or nothing. */
+  private String checkDrain(String subject, Set<Long> disks) throws AshlarException {
+    MovePlanner.DrainForecast forecast = MovePlanner.forecastDrain(topology, view, disks);
+    if (!forecast.obstacle().isEmpty()) {
+      refuse("drain " + subject, forecast.obstacle(), "Add disks first");
+      return "\nWarning: the drain cannot finish yet: " + forecast.obstacle();
+    }
+    return forecast.lessEvenGroups() == 0
+        ? ""
+        : "\nWarning: "
+            + forecast.lessEvenGroups()
+            + " placement groups will have more blocks on one host or in one domain; 'ashlar health' shows which losses are survived";
+  }
+
+  private void checkRemoval(String kind, String name, Set<Long> disks) throws AshlarException {
+    String action = "remove " + kind + " " + name;
+    checkLoss(action, disks);
+    List<Long> serving =
+        disks.stream()
+            .filter(d -> !lifecycle.excluded(d) && view.disk(d).health().readable())
+            .toList();
+    if (serving.stream().anyMatch(progress::inUse)) {
+      refuse(
+          action,
+          "it is still in use and holds " + progress.blocks(serving) + " blocks",
+          "Run 'ashlar " + kind + " drain " + name + " --wait' first");
+    }
+  }
+
+  /** Servers in maintenance may stop at any moment, so the data must not depend on them either. */
+  private void checkLoss(String action, Set<Long> disks) throws AshlarException {
+    if (force || disks.stream().allMatch(lifecycle::excluded)) {
+      return;
+    }
+    Set<Long> absent = new HashSet<>(disks);
+    boolean others =
+        absent.addAll(topology.disks().keySet().stream().filter(topology::inMaintenance).toList());
+    LossAnalysis.Impact impact = new LossAnalysis(txn, topology, view).impact(absent);
+    if (!impact.safe() && disks.stream().anyMatch(progress::inUse)) {
+      refuse(
+          action,
+          (others ? "with the servers that are in maintenance, " : "") + impact.describe(),
+          "Restore redundancy or drain it first");
+    }
+  }
+
+  private void refuse(String action, String reason, String remedy) throws AshlarException {
+    if (!force) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Refusing to " + action + ": " + reason + ". " + remedy + ", or use --force");
+    }
+  }
+
+  private String lossNotes(Set<Long> disks) {
+    long blocks = progress.blocks(disks);
+    return (blocks == 0 ? "" : "; " + blocks + " blocks need a rebuild") + writeWarning(disks);
+  }
+
+  private String writeWarning(Set<Long> disks) {
+    Policy policy = Policies.of(topology.cluster().policy());
+    long remaining =
+        topology.disks().keySet().stream()
+            .filter(
+                d -> !disks.contains(d) && !topology.inMaintenance(d) && view.disk(d).writable())
+            .count();
+    return remaining >= policy.minimumBlocks()
+        ? ""
+        : "\nWarning: writes under "
+            + policy
+            + " need "
+            + policy.minimumBlocks()
+            + " disks and will fail while only "
+            + remaining
+            + " are available";
+  }
+
+  private static String name(DiskRow disk) {
+    return DiskName.of(disk.id(), disk.server(), disk.path());
+  }
+
+  private static Decision decision(ServerModeRow server, List<DiskModeRow> disks, String message) {
+    return new Decision(new LogCommand.SetModes(List.of(server), disks), message);
+  }
+
+  private static Decision decision(DiskModeRow disk, String message) {
+    return new Decision(new LogCommand.SetModes(List.of(), List.of(disk)), message);
+  }
+}

@@ -1,0 +1,43 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.placement.Lifecycle.DiskMode;
+import dev.ashlar.master.placement.Lifecycle.DiskModeRow;
+import dev.ashlar.master.placement.Lifecycle.ServerModeRow;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.protocol.FeatureLevel;
+
+/** Applies the commands that change the modes of servers and disks. Normal service needs no row. */
+final class LifecycleCommands {
+  private LifecycleCommands() {}
+
+  static void setModes(Changes changes, LogCommand.SetModes command) {
+    changes.requireLevel(FeatureLevel.EXTENTS, "Managing servers and disks");
+    command.servers().forEach(row -> Inodes.validName(row.server()));
+    command.servers().forEach(row -> store(changes, row));
+    for (DiskModeRow row : command.disks()) {
+      if (row.mode() == DiskMode.ACTIVE && row.initialBlocks() == 0) {
+        changes.delete(Table.DISK_MODES.key(row.disk()));
+      } else {
+        changes.put(Table.DISK_MODES.key(row.disk()), row);
+      }
+    }
+  }
+
+  static void endMaintenance(Changes changes, LogCommand.EndMaintenance command) {
+    Inodes.validName(command.server());
+    ServerModeRow row = changes.get(ServerModeRow.class, Table.SERVER_MODES.key(command.server()));
+    if (row != null && row.maintenanceUntilMs() == command.untilMs()) {
+      store(changes, row.withMaintenanceUntil(0));
+    }
+  }
+
+  private static void store(Changes changes, ServerModeRow row) {
+    if (row.equals(ServerModeRow.active(row.server()))) {
+      changes.delete(Table.SERVER_MODES.key(row.server()));
+    } else {
+      changes.put(Table.SERVER_MODES.key(row.server()), row);
+    }
+  }
+}
