@@ -51,7 +51,7 @@ public final class Leadership implements AutoCloseable {
         pulse.beat();
       }
     } catch (InterruptedException e) {
-      LOG.debug("{} needs no pulse any more", config.name());
+      LOG.debug("{} stopped its pause detector", config.name());
     }
   }
 
@@ -79,10 +79,10 @@ public final class Leadership implements AutoCloseable {
       } catch (InterruptedException e) {
         return;
       } catch (AshlarException e) {
-        LOG.info("{} cannot begin to lead yet: {}", config.name(), e.getMessage());
+        LOG.info("{} cannot serve as leader yet: {}", config.name(), e.getMessage());
       } catch (RuntimeException | VirtualMachineError | LinkageError e) {
         if (running) { // also without memory: nobody else would do them
-          LOG.error("{} met a bug in a leader's duties; they go on", config.name(), e);
+          LOG.error("{} met a bug in a leader task, will retry", config.name(), e);
         }
       }
     }

@@ -142,8 +142,7 @@ final class ApplyLoop implements AutoCloseable {
         stuck = List.copyOf(jobs);
         failed = true;
         fatal.fatal(
-            "A log entry cannot be applied; this master stops so that its copy of the metadata stays right: "
-                + e,
+            "Cannot apply a log entry; stopping to keep this master's metadata consistent: " + e,
             e);
         if (closing) {
           abandon();

@@ -91,6 +91,6 @@ record Entry(long timeNs, List<byte[]> commands) {
   }
 
   private static IllegalStateException cut() {
-    return new IllegalStateException("A log entry is cut off");
+    return new IllegalStateException("A log entry is truncated");
   }
 }

@@ -91,7 +91,7 @@ final class Grouper implements AutoCloseable {
                   + command.length
                   + " bytes is too large; the limit is "
                   + MAX_COMMAND_BYTES
-                  + ". Do it in smaller parts"));
+                  + ". Split the operation"));
     }
     return enqueue(new Proposal(command, new CompletableFuture<>()));
   }
@@ -108,7 +108,7 @@ final class Grouper implements AutoCloseable {
     if (queuedBytes.addAndGet(p.size()) > QUEUE_BYTES || !queue.offer(p)) {
       queuedBytes.addAndGet(-p.size());
       return CompletableFuture.failedFuture(
-          new ReplicationException(Kind.RETRY, "Too many commands wait to be replicated"));
+          new ReplicationException(Kind.RETRY, "Too many commands are waiting to be replicated"));
     }
     if (!running) {
       failQueued();
@@ -133,7 +133,7 @@ final class Grouper implements AutoCloseable {
       Thread.currentThread().interrupt();
     } catch (Throwable e) { // whether the library has the entry is not known either
       running = false;
-      fatal.fatal("This master cannot submit commands any more, and stops: " + e, e);
+      fatal.fatal("This master can no longer submit commands and is stopping: " + e, e);
     } finally {
       failQueued();
     }
@@ -196,7 +196,7 @@ final class Grouper implements AutoCloseable {
     } catch (RuntimeException e) {
       done =
           CompletableFuture.failedFuture(
-              new ReplicationException(Kind.RETRY, "The log did not take the entry: " + e));
+              new ReplicationException(Kind.RETRY, "The Raft log rejected the entry: " + e));
     }
     var _ =
         done.whenComplete((replies, failure) -> {
@@ -220,7 +220,7 @@ final class Grouper implements AutoCloseable {
       } else {
         p.reply.completeExceptionally(
             new ReplicationException(
-                Kind.RETRY, "The reply is not known any more; repeat the command"));
+                Kind.RETRY, "The reply is no longer available; retry the command"));
       }
     }
   }

@@ -193,7 +193,7 @@ final class LogAudit {
       }
       return open.matches() ? new Segment(path, Long.parseLong(open.group(1)), -1) : null;
     } catch (NumberFormatException e) {
-      throw new Damaged(path + " has a name that the log never gives");
+      throw new Damaged(path + " is not a valid log segment name");
     }
   }
 
@@ -203,7 +203,7 @@ final class LogAudit {
     }
     next = s.from;
     if (!Files.isRegularFile(s.path)) {
-      throw new Damaged(s.path + " is no file");
+      throw new Damaged(s.path + " is not a regular file");
     }
     try (InputStream in = new BufferedInputStream(Files.newInputStream(s.path), BUFFER)) {
       byte[] header = in.readNBytes(HEADER.length);
@@ -217,7 +217,8 @@ final class LogAudit {
       }
     }
     if (!s.open() && next <= s.to) {
-      throw new Damaged(s.path + " ends before entry " + next + ", but should have all to " + s.to);
+      throw new Damaged(
+          s.path + " ends before entry " + next + ", but should extend to entry " + s.to);
     }
   }
 

@@ -93,18 +93,18 @@ final class LogStateMachine extends BaseStateMachine {
           setup,
           "its log begins at entry "
               + log.first()
-              + ", but what came before is lost: "
+              + ", but the earlier state is lost: "
               + (store.fault == null ? "" : store.fault + ", and ")
               + said(snapshots));
     }
     if (store.fault != null) {
       LOG.warn(
-          "{} makes its store anew from the newest snapshot and the log: {}", name, store.fault);
+          "{} is rebuilding its store from the newest snapshot and the log: {}", name, store.fault);
       FileTrees.delete(dir.resolve("live"));
     }
     for (Snapshot s : snapshots) {
       if (s.fault() != null) {
-        LOG.warn("{} sets a snapshot aside: {} {}", name, s.path(), s.fault());
+        LOG.warn("{} is setting aside a damaged snapshot: {} {}", name, s.path(), s.fault());
         SnapshotFiles.setAside(s);
       }
     }
@@ -231,7 +231,7 @@ final class LogStateMachine extends BaseStateMachine {
                 name
                     + " cannot write its vote or the list of members in "
                     + dir
-                    + "; make room, or check the disk, and start it again",
+                    + "; free some space or check the disk, and start it again",
                 e));
     // Before this master answers anybody, so before it can vote.
     DurableNames.sync(dir, StartCheck.current(setup));
@@ -248,7 +248,7 @@ final class LogStateMachine extends BaseStateMachine {
         fatal.fatal(
             "The metadata store of "
                 + name
-                + " is damaged, and this master stops before it answers anything wrong: start it again, and it makes its store anew",
+                + " is damaged, so the master is stopping: restart it to rebuild the store",
             e));
     if (snapshot != null && store.applied().index() < snapshot.getIndex()) {
       restore(store, snapshot);
@@ -315,7 +315,7 @@ final class LogStateMachine extends BaseStateMachine {
 
   private void cannotPromise(Throwable e) {
     if (!stopping) {
-      fatal.fatal(name + " cannot note what it promises in " + dir + "; check the disk", e);
+      fatal.fatal(name + " cannot record acknowledged entries in " + dir + "; check the disk", e);
     }
   }
 
@@ -387,7 +387,7 @@ final class LogStateMachine extends BaseStateMachine {
     p.loop.barrier().join();
     SingleFileSnapshotInfo snapshot = storage.loadLatestSnapshot();
     if (snapshot == null) {
-      throw new IOException("No snapshot lies where one was just installed");
+      throw new IOException("The snapshot that was just installed is missing");
     }
     if (p.store.applied().index() < snapshot.getIndex()) {
       restore(p.store, snapshot);
@@ -419,7 +419,7 @@ final class LogStateMachine extends BaseStateMachine {
       fatal.fatal(
           "Raft of "
               + name
-              + " stopped by itself: it was removed from the cluster, or met an error that its log names. In the latter case start it again",
+              + " stopped by itself: it was removed from the cluster, or failed with an error shown in its log. In the latter case start it again",
           new IllegalStateException(how));
     }
   }
@@ -430,8 +430,8 @@ final class LogStateMachine extends BaseStateMachine {
             + name
             + " below "
             + dir
-            + " hangs, nobody else could take the lead, and nothing is done until somebody does; check the disk",
-        new IllegalStateException("No sync ended"));
+            + " hangs and leadership could not be transferred; check the disk",
+        new IllegalStateException("No sync completed"));
   }
 
   /** To be called before the server is closed on purpose. */

@@ -114,7 +114,7 @@ final class PeerLink implements Closeable {
       answer = answer(kind, question, System.nanoTime() + timeout.toNanos());
     } catch (IOException e) {
       if (!closed && silent.compareAndSet(false, true)) {
-        LOG.info("Master {} does not answer: {}", peer, e.toString());
+        LOG.info("Master {} is unreachable: {}", peer, e.toString());
       }
       // A timeout is one of these too, which the library takes for the end of its own thread.
       throw e instanceof InterruptedIOException
@@ -122,7 +122,7 @@ final class PeerLink implements Closeable {
           : e;
     }
     if (silent.compareAndSet(true, false)) {
-      LOG.info("Master {} answers again", peer);
+      LOG.info("Master {} is reachable again", peer);
     }
     if (answer.kind() != kind) {
       throw new IOException("Master " + peer + " refuses: " + answer.text());
@@ -151,7 +151,7 @@ final class PeerLink implements Closeable {
     busy.add(c);
     try {
       if (closed) {
-        throw new IOException("Master " + peer + " is no longer asked at " + address);
+        throw new IOException("Master " + peer + " is no longer at " + address);
       }
       answer = c.ask(kind, question);
     } catch (IOException e) {

@@ -55,7 +55,7 @@ record PeerMessage(byte kind, byte[] body) {
     }
     ByteBuffer greeting = ByteBuffer.wrap(bytes);
     if (greeting.getInt() != MAGIC) {
-      throw new IOException("The other side is no master's Raft port");
+      throw new IOException("The peer is not a master's Raft port");
     }
     short version = greeting.getShort();
     if (version != VERSION) {
@@ -87,7 +87,7 @@ record PeerMessage(byte kind, byte[] body) {
   private static byte[] frame(byte kind, int length) throws IOException {
     if (length > BODY_MAX) {
       throw new IOException(
-          "A message between masters has " + length + " bytes, allowed are " + BODY_MAX);
+          "A message between masters has " + length + " bytes, but the limit is " + BODY_MAX);
     }
     byte[] frame = new byte[HEAD_BYTES + length];
     ByteBuffer.wrap(frame).putInt(length + 1).put(kind);

@@ -132,7 +132,7 @@ final class PeerRpc implements RaftServerRpc {
         meant(election.getServerRequest());
         yield raft.startLeaderElection(election);
       }
-      default -> throw new IOException("There is no question of kind " + question.kind());
+      default -> throw new IOException("Unknown request kind " + question.kind());
     };
   }
 
@@ -244,7 +244,7 @@ final class PeerRpc implements RaftServerRpc {
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
     if (!unwritten.isEmpty()) {
-      throw new IOException("What the last leader sent is not written yet");
+      throw new IOException("Entries from the previous leader are not written yet");
     }
     return RequestVoteReplyProto.parseFrom(
         ask(request.getServerRequest(), PeerMessage.VOTE, request, TIMEOUT));
@@ -349,7 +349,7 @@ final class PeerRpc implements RaftServerRpc {
         links.values().forEach(PeerLink::giveUp);
         appenders.values().stream().filter(this::isQuiet).forEach(this::startBeat);
       } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        LOG.error("{} goes on watching its followers after an error", self.name(), e);
+        LOG.error("{} failed to check its followers, will retry", self.name(), e);
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(WATCH_MS));
     }
@@ -389,7 +389,7 @@ final class PeerRpc implements RaftServerRpc {
         appender.onFollowerTerm(reply.getTerm());
       }
     } catch (IOException | RuntimeException e) {
-      LOG.debug("{} does not hear of {}: {}", self.name(), follower.getId(), e.toString());
+      LOG.debug("{} has no response from {}: {}", self.name(), follower.getId(), e.toString());
       boolean joins = appender.getLeaderState().isFollowerBootstrapping(follower);
       if (joins && installing.contains(follower.getId())) {
         // It answers nobody while it syncs the snapshot, which takes long on a slow disk.

@@ -69,7 +69,7 @@ final class PeerServer implements Closeable {
         take(socket.accept());
       } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
         if (!closed) {
-          LOG.warn("{} could not take a connection on its Raft port: {}", name, e.toString());
+          LOG.warn("{} could not accept a connection on its Raft port: {}", name, e.toString());
           pause();
         }
       }
@@ -90,7 +90,7 @@ final class PeerServer implements Closeable {
     } catch (OutOfMemoryError e) { // no thread can be made; the next connection may find one
       connections.remove(connection);
       connection.close();
-      throw new IOException("no thread can be made", e);
+      throw new IOException("cannot create a thread", e);
     }
   }
 
@@ -120,7 +120,7 @@ final class PeerServer implements Closeable {
       LOG.debug("{}: a master ended its connection", name);
     } catch (IOException | RuntimeException e) {
       if (!closed) {
-        LOG.info("{} ends a connection of its Raft port: {}", name, e.toString());
+        LOG.info("{} closed a connection on its Raft port: {}", name, e.toString());
       }
     } finally {
       connections.remove(connection);
@@ -132,7 +132,7 @@ final class PeerServer implements Closeable {
     try {
       answer = answers.to(question);
     } catch (IOException | RuntimeException e) {
-      LOG.debug("{} does not answer another master: {}", name, e.toString());
+      LOG.debug("{} rejected a request from another master: {}", name, e.toString());
       PeerMessage.refuse(out, e.toString());
       return;
     }

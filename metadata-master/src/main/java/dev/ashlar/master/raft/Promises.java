@@ -214,7 +214,7 @@ final class Promises implements AutoCloseable {
         write();
         channel.force(false);
       } catch (IOException e) {
-        throw new UncheckedIOException("Cannot lower the promise in " + file, e);
+        throw new UncheckedIOException("Cannot record the log truncation in " + file, e);
       }
     }
   }
@@ -260,7 +260,7 @@ final class Promises implements AutoCloseable {
           return;
         }
       } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        LOG.warn("Cannot keep {} up to date for now: {}", file, e.toString());
+        LOG.warn("Cannot update {}, will retry: {}", file, e.toString());
       }
     }
   }
@@ -284,7 +284,7 @@ final class Promises implements AutoCloseable {
     try {
       return note(current);
     } catch (IOException e) {
-      LOG.warn("Cannot look at {} now: {}", current, e.toString());
+      LOG.warn("Cannot read {}, will retry: {}", current, e.toString());
       return false;
     }
   }

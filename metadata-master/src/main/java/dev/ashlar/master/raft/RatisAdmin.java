@@ -73,7 +73,7 @@ final class RatisAdmin {
   private String newSnapshot() throws AshlarException {
     long wanted = machine.store().applied().index();
     if (wanted < 0) {
-      return "Nothing was written yet, so there is nothing to copy";
+      return "The log is empty: no snapshot is needed";
     }
     machine.snapshots().forgive();
     long deadline = System.nanoTime() + SNAPSHOT_TIMEOUT.toNanos();
@@ -116,7 +116,8 @@ final class RatisAdmin {
   synchronized void transfer(String member) throws AshlarException {
     if (division.getRaftConf().getPeer(RaftPeerId.valueOf(member)) == null) {
       throw new AshlarException(
-          ErrorCode.NOT_FOUND, "No master is called " + member + ": the masters are " + names());
+          ErrorCode.NOT_FOUND,
+          "There is no master named " + member + ": the masters are " + names());
     }
     transferring = true;
     lease.suspend();
@@ -167,7 +168,7 @@ final class RatisAdmin {
       if (sameName) {
         throw new AshlarException(
             ErrorCode.EXISTS,
-            "A master " + member.name() + " at " + other.getAddress() + " is a member already");
+            "A master " + member.name() + " at " + other.getAddress() + " is already a member");
       }
       if (sameAddress) {
         throw new AshlarException(
@@ -276,7 +277,7 @@ final class RatisAdmin {
             + what
             + " now: "
             + String.join(", ", behind)
-            + " did not answer, or has not everything yet, and is needed without the one that goes. Start it again, or replace it first");
+            + " is unreachable or still catching up, and the remaining masters need it. Restart or replace it first");
   }
 
   /** A master that is to lead must have everything that was decided: until it has, nobody leads. */
@@ -286,9 +287,7 @@ final class RatisAdmin {
         && division.getInfo().isLeader()) {
       throw new AshlarException(
           ErrorCode.INVALID,
-          "Master "
-              + member
-              + " does not answer, or has not everything yet, and cannot lead now: try again when it has");
+          "Master " + member + " is unreachable or still catching up: retry later");
     }
   }
 

@@ -133,7 +133,8 @@ public final class RatisReplicator implements Replicator {
 
   static AshlarException unopened(RaftSetup setup, Exception e) {
     return e instanceof IOException && !EnvironmentFaults.caused(e)
-        ? StartFailure.damaged(setup, "what it promised is unknown: " + e.getMessage())
+        ? StartFailure.damaged(
+            setup, "its record of acknowledged entries is unreadable: " + e.getMessage())
         : StartFailure.explain(setup, e);
   }
 
@@ -278,7 +279,7 @@ public final class RatisReplicator implements Replicator {
   private void watchRoom(long now) {
     if (isLeader() && now - fullNs > FULL_AGAIN.toNanos() && !machine.store().full().isEmpty()) {
       fullNs = now;
-      startHandOver("it has no room for more");
+      startHandOver("its metadata store is full");
     }
   }
 
@@ -294,9 +295,9 @@ public final class RatisReplicator implements Replicator {
       if (division.getInfo().isLeader()) {
         try {
           admin.transfer(heir);
-          LOG.warn("{} handed the lead to {}: {}", setup.name(), heir, why);
+          LOG.warn("{} transferred leadership to {}: {}", setup.name(), heir, why);
         } catch (AshlarException e) { // the next one may do
-          LOG.warn("{} would hand over, as {}: {}", setup.name(), why, e.getMessage());
+          LOG.warn("{} could not transfer leadership ({}): {}", setup.name(), why, e.getMessage());
         }
       }
     }
@@ -385,10 +386,10 @@ public final class RatisReplicator implements Replicator {
       @Nullable RaftClientReply reply, @Nullable Throwable failure) {
     NotLeaderException notLeader = reply == null ? null : reply.getNotLeaderException();
     if (notLeader != null) {
-      return new ReplicationException(Kind.NOT_LEADER, "This master does not lead");
+      return new ReplicationException(Kind.NOT_LEADER, "This master is not the leader");
     }
     return new ReplicationException(
-        Kind.RETRY, "The log gave no answer: " + (reply == null ? failure : reply.getException()));
+        Kind.RETRY, "Replication failed: " + (reply == null ? failure : reply.getException()));
   }
 
   @Override

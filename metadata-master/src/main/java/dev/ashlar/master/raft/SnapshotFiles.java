@@ -100,7 +100,7 @@ final class SnapshotFiles {
         return "has no checksum file beside it";
       }
       if (!Files.isRegularFile(file)) {
-        return "is no file";
+        return "is not a regular file";
       }
       return stored.equals(md5(file)) ? null : "does not match the checksum beside it";
     } catch (IOException | RuntimeException e) {

@@ -118,7 +118,7 @@ final class Snapshots implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       failure = new Failure("none can be written: " + e.getMessage(), System.nanoTime());
       LOG.warn(
-          "{} cannot write a snapshot, and its log grows until it can. Make room on its disk, or look after it; {} tries again in {} min: {}",
+          "{} cannot write a snapshot, and its log grows until it can. Free some space or check the disk; {} will retry in {} min: {}",
           name,
           name,
           REST.toMinutes(),

@@ -81,7 +81,7 @@ final class StartCheck {
   private LogAudit.Outcome run(Has has) throws IOException {
     if (!Files.exists(current) || isEmpty(current)) {
       if (!known.equals(Promises.Known.NOTHING) || has.applied >= 0 || has.newest >= 0) {
-        throw refused(current + " is gone or empty");
+        throw refused(current + " is missing or empty");
       }
       return LogAudit.Outcome.NOTHING;
     }
@@ -105,7 +105,7 @@ final class StartCheck {
               + current
               + " ends at entry "
               + end
-              + ", but it had promised to have everything up to "
+              + ", but it had acknowledged entries up to "
               + had);
     }
     if (log.torn() >= 0) {
@@ -126,7 +126,7 @@ final class StartCheck {
     }
     for (Path file : found) {
       if (Files.isDirectory(file)) {
-        throw refused(file + " is a folder, where only a file can be");
+        throw refused(file + " is a directory but must be a file");
       }
     }
   }
@@ -151,7 +151,7 @@ final class StartCheck {
     Path file = current.resolve(Vote.FILE);
     Vote vote = Vote.read(file);
     if (vote == null) {
-      throw refused(file + ", which says how it voted, is damaged or gone");
+      throw refused(file + ", which records its vote, is damaged or missing");
     }
     Vote before = known.vote();
     if (vote.term() < log.term() || before != null && !vote.canFollow(before)) {
@@ -159,7 +159,7 @@ final class StartCheck {
           file
               + " says that it voted in term "
               + vote.term()
-              + ", which is not how it voted last: the file was changed");
+              + ", which contradicts its last vote: the file was changed");
     }
   }
 
@@ -182,7 +182,7 @@ final class StartCheck {
       if (promises.fresh() && index(bytes) >= 0) {
         return; // written before this program kept promises
       }
-      throw refused(file + ", which lists the members, is damaged or gone");
+      throw refused(file + ", which lists the members, is damaged or missing");
     }
   }
 
@@ -224,16 +224,16 @@ final class StartCheck {
       throw StartFailure.torn(setup, file, log.last());
     }
     LOG.warn(
-        "{}: cutting off the end of {} from byte {} on, behind entry {}: {}",
+        "{}: truncating {} at byte {}, after entry {}: {}",
         setup.name(),
         file,
         log.torn(),
         log.last(),
         neverPromised
-            ? "it was being written when the process ended, and nobody counts on it"
+            ? "it was being written when the process ended, and was never acknowledged"
             : neverWritten
                 ? "it was being written when the machine stopped"
-                : "told to accept a torn end");
+                : "--accept-torn-end was given");
     try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.truncate(log.torn());
       channel.force(true);

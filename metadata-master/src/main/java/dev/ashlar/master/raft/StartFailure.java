@@ -29,7 +29,7 @@ final class StartFailure {
         ErrorCode.CORRUPT,
         "Master "
             + setup.name()
-            + " is damaged and must not take part any more: "
+            + " is damaged and cannot rejoin the cluster: "
             + what
             + ". Nothing was changed. "
             + replace(setup.name()));
@@ -47,17 +47,17 @@ final class StartFailure {
             + setup.name()
             + " in "
             + file
-            + " is unreadable behind entry "
+            + " is unreadable after entry "
             + last
-            + ": it was being written when the machine stopped, or is damaged, and the others may count on it. Nothing was changed. "
+            + ": it was being written when the machine stopped, or is damaged, and other masters may rely on it. Nothing was changed. "
             + replace(setup.name())
-            + ". Only if so many masters say this that no majority is left, start them with --accept-torn-end: what was done in the last moment before may then be lost");
+            + ". If no majority of masters can start, use --accept-torn-end, which may lose the most recent changes");
   }
 
   private static String replace(String name) {
     return "Give this master an empty directory and a new name, run 'bin/ashlar masters replace "
         + name
-        + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join";
+        + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join. If no majority of masters is left, see 'ashlar metadata --help'";
   }
 
   private static AshlarException environment(RaftSetup setup, Throwable failure) {
@@ -152,7 +152,7 @@ final class StartFailure {
               + address.getPort()
               + " ("
               + e.getMessage()
-              + "): choose another Raft address or stop what uses it",
+              + "): choose another Raft address or stop the process that uses it",
           e);
     }
   }

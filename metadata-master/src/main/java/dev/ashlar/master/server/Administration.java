@@ -59,27 +59,27 @@ final class Administration {
       case "transfer" -> {
         count(a, 1, "");
         r.transfer(x.get(0));
-        yield "Master " + x.get(0) + " leads now";
+        yield "Master " + x.get(0) + " is now the leader";
       }
       case "add-master" -> {
         count(a, 3, "");
         add(x.get(0), x.get(1), x.get(2));
-        yield "Master " + x.get(0) + " is a member now";
+        yield "Master " + x.get(0) + " is now a member";
       }
       case "remove-master" -> {
         count(a, 1, "");
         remove(x.get(0));
-        yield "Master " + x.get(0) + " is no member any more";
+        yield "Master " + x.get(0) + " was removed";
       }
       case "replace-master" -> {
         count(a, 4, "");
         replace(x.get(0), x.get(1), x.get(2), x.get(3));
-        yield "Master " + x.get(1) + " took the place of " + x.get(0);
+        yield "Master " + x.get(1) + " replaced " + x.get(0);
       }
       default ->
           throw new AshlarException(
               ErrorCode.INVALID,
-              "Masters do not know the action '"
+              "Unknown action '"
                   + a.action()
                   + "': use snapshot, transfer, add-master, remove-master or replace-master");
     };
@@ -159,7 +159,7 @@ final class Administration {
         if (!i.name().equals(name)) {
           throw new AshlarException(
               ErrorCode.INVALID,
-              "At " + address + " answers master '" + i.name() + "', not '" + name + "'");
+              "The master at " + address + " is named '" + i.name() + "', not '" + name + "'");
         }
         if (i.formed()) {
           return i;
@@ -201,7 +201,7 @@ final class Administration {
   private void remove(String name) throws AshlarException {
     if (metadata.read(txn -> Roster.find(txn, name)) == null
         && metadata.replicator().members().stream().noneMatch(m -> m.name().equals(name))) {
-      throw new AshlarException(ErrorCode.NOT_FOUND, "No master is called " + name);
+      throw new AshlarException(ErrorCode.NOT_FOUND, "There is no master named " + name);
     }
     handOverIfSelf(name);
     metadata.replicator().remove(name);
@@ -230,7 +230,7 @@ final class Administration {
     if (gone.isEmpty() && members.stream().noneMatch(m -> m.name().equals(name))) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND,
-          "No master is called "
+          "There is no master named "
               + old
               + ": the masters are "
               + members.stream().map(Member::name).toList());
@@ -256,7 +256,7 @@ final class Administration {
     AshlarException last =
         new AshlarException(
             ErrorCode.UNAVAILABLE,
-            "Master " + name + " leads and no other master is in touch to take over");
+            "Master " + name + " is the leader and no other master is reachable to take over");
     for (String heir : r.reachable()) {
       try {
         r.transfer(heir);

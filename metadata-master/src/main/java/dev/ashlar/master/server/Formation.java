@@ -81,7 +81,7 @@ final class Formation {
           ErrorCode.INVALID,
           "Master "
               + me.name()
-              + " is to join a cluster, but no master of it is named: give the address of one");
+              + " has --join but no other master to contact: list one in --peers");
     }
     List<String> silent = new ArrayList<>();
     for (Peer p : config.others()) {
@@ -111,9 +111,9 @@ final class Formation {
         if (!r.name().equals(p.name())) {
           throw new AshlarException(
               ErrorCode.INVALID,
-              "At "
+              "The master at "
                   + p.clientAddress()
-                  + " answers master '"
+                  + " is named '"
                   + r.name()
                   + "', but it should be '"
                   + p.name()
@@ -212,7 +212,7 @@ final class Formation {
             + config.dir()
             + "), but "
             + by
-            + " says that it already belongs to the cluster. What it had promised is lost, so it must not vote under this name again. Start a master under a new name with an empty directory and --join, and"
+            + " says that it already belongs to the cluster. Its log and vote are lost, so it must not vote under this name again. Start a master under a new name with an empty directory and --join, and"
             + " run 'bin/ashlar masters replace "
             + name
             + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS'");

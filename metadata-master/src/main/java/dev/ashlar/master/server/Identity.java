@@ -162,7 +162,7 @@ public record Identity(
         ErrorCode.CORRUPT,
         "The file "
             + file
-            + ", which says whom the directory belongs to, is missing or damaged. Give master "
+            + ", which identifies this master, is missing or damaged. Give master "
             + name
             + " an empty directory and a new name, run 'bin/ashlar masters replace "
             + name

@@ -136,9 +136,7 @@ public final class MasterServer implements AutoCloseable {
       }
       if (System.nanoTime() - sayNs >= 0) {
         LOG.info(
-            "{} has a new directory and waits to be introduced to {}",
-            config.name(),
-            formation.waitingFor());
+            "{} has a new directory and is waiting for {}", config.name(), formation.waitingFor());
         sayNs = System.nanoTime() + SAY_AGAIN_NS;
       }
       TimeUnit.MILLISECONDS.sleep(ASK_AGAIN_MS);
@@ -177,7 +175,7 @@ public final class MasterServer implements AutoCloseable {
               + config.name()
               + " did not start within "
               + timeout.toSeconds()
-              + " s: it waits for the other masters of its list",
+              + " s: it is waiting for the other masters in --peers",
           e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

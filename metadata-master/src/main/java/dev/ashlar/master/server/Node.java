@@ -124,12 +124,12 @@ record Node(
     if (identity.started() && (!kept || Files.notExists(log) || Files.isRegularFile(log))) {
       throw new AshlarException(
           ErrorCode.CORRUPT,
-          (kept ? "The Raft log" : "The list of promises")
+          (kept ? "The Raft log" : "The record of acknowledged entries")
               + " of master "
               + config.name()
-              + " is gone from "
+              + " is missing from "
               + (kept ? log : promises)
-              + ", and with it what this master had promised. Give it an empty directory and a new name, run 'bin/ashlar masters replace "
+              + ", so it cannot safely vote. Give it an empty directory and a new name, run 'bin/ashlar masters replace "
               + config.name()
               + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
     }

@@ -204,7 +204,7 @@ public final class LmdbStore implements KeyValueStore {
       if (free < low(files)) {
         return "The file system of the metadata has only "
             + (free >> 20)
-            + " MiB left: make room in "
+            + " MiB left: free some space in "
             + dir;
       }
     } catch (IOException e) {

@@ -249,7 +249,7 @@ final class RatisReplicatorTest {
       }
       AshlarException e = assertThrows(AshlarException.class, () -> g.start("n1"));
       assertTrue(
-          String.valueOf(e.getMessage()).contains("had promised to have everything up to"),
+          String.valueOf(e.getMessage()).contains("had acknowledged entries up to"),
           e.getMessage());
     }
   }

@@ -104,7 +104,7 @@ final class ClientConnection extends FrameReader {
               lane
                   + " has been silent for "
                   + lane.options().silence().toSeconds()
-                  + " s: the connection is given up"));
+                  + " s: closing the connection"));
     }
     return earliest;
   }

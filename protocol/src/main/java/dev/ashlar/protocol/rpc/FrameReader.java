@@ -213,7 +213,7 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
               + headerLength
               + " bytes and a payload of "
               + rest
-              + ", allowed are "
+              + ", but the limits are "
               + Frames.HEADER_MAX
               + " and "
               + Frames.PAYLOAD_MAX);

@@ -136,7 +136,7 @@ final class Lane implements Outbox.Receiver<Pending> {
         loop.schedule(
             () ->
                 connectFailed(
-                    "no greeting from it within " + options.connectTimeout().toMillis() + " ms",
+                    "no greeting within " + options.connectTimeout().toMillis() + " ms",
                     null,
                     true),
             options.connectTimeout().toMillis(),
@@ -153,7 +153,7 @@ final class Lane implements Outbox.Receiver<Pending> {
     try {
       target = address.resolve();
     } catch (UnknownHostException e) {
-      onLoop(() -> connectFailed("no such host is known", e, false));
+      onLoop(() -> connectFailed("unknown host", e, false));
       return;
     }
     onLoop(() -> connectTo(target));
@@ -285,7 +285,7 @@ final class Lane implements Outbox.Receiver<Pending> {
         limit.leave(request.payloadBytes());
         request.fail(
             ErrorCode.UNAVAILABLE,
-            this + " did not take " + request.what() + " in time: it was not sent");
+            this + " did not accept " + request.what() + " in time: it was not sent");
       } else if (earliest == none || request.deadlineNs() - earliest < 0) {
         earliest = request.deadlineNs();
       }

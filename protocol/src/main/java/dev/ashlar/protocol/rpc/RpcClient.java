@@ -78,9 +78,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       if (!lane.limit().enter(request.payloadBytes())) {
         throw new AshlarException(
             ErrorCode.RETRY,
-            "Too many requests wait to be sent to "
-                + hostPort
-                + ": send fewer at once, or try again");
+            "Too many requests are queued for " + hostPort + ": send fewer at once, or try again");
       }
       lane.submit(request);
       return request.answer();
@@ -112,7 +110,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       if (!lane.limit().enter(request.payloadBytes(), timeout.toNanos())) {
         throw new AshlarException(
             ErrorCode.UNAVAILABLE,
-            "Too many requests wait to be sent to "
+            "Too many requests are queued for "
                 + hostPort
                 + ": "
                 + request.what()
@@ -173,7 +171,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
               + header.length
               + " bytes and a payload of "
               + payload.readableBytes()
-              + ", allowed are "
+              + ", but the limits are "
               + Frames.HEADER_MAX
               + " and "
               + Frames.PAYLOAD_MAX

@@ -136,7 +136,7 @@ public final class RpcServer implements AutoCloseable {
               + address
               + ": "
               + bound.cause().getMessage()
-              + ". Choose another address or stop who has it",
+              + ". Choose another address or stop the process that uses it",
           bound.cause());
     }
     channels.add(bound.channel());

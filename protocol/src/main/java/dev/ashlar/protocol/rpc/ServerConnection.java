@@ -74,7 +74,7 @@ final class ServerConnection extends FrameReader
             .schedule(
                 () -> {
                   LOG.info(
-                      "{} closes the connection from {}: no greeting in time",
+                      "{} closed the connection from {}: no greeting in time",
                       server.describe(),
                       peer);
                   var _ = channel.close();
@@ -110,9 +110,9 @@ final class ServerConnection extends FrameReader
       refuse(
           ErrorCode.UNAVAILABLE,
           server.describe()
-              + " has all the "
+              + " has reached its limit of "
               + server.options().connections()
-              + " connections it takes: close some, or ask another server");
+              + " connections: close some, or use another server");
     } else {
       var _ =
           channel.writeAndFlush(
@@ -132,7 +132,7 @@ final class ServerConnection extends FrameReader
     if (kind != Frames.REQUEST) {
       payload.release();
       stop();
-      onGarbage(ctx, "it sent a frame of kind " + kind + ", which servers do not take");
+      onGarbage(ctx, "it sent a frame of kind " + kind + ", which servers do not accept");
       return;
     }
     underWay++;
@@ -175,13 +175,13 @@ final class ServerConnection extends FrameReader
 
   @Override
   void onGarbage(ChannelHandlerContext ctx, String what) {
-    LOG.warn("{} closes the connection from {}: {}", server.describe(), peer, what);
+    LOG.warn("{} closed the connection from {}: {}", server.describe(), peer, what);
     var _ = channel.close();
   }
 
   /** Greets, says why not, and closes. */
   private void refuse(ErrorCode code, String detail) {
-    LOG.info("{} refuses the connection from {}: {}", server.describe(), peer, detail);
+    LOG.info("{} refused the connection from {}: {}", server.describe(), peer, detail);
     stop();
     var _ = channel.write(Greeting.refusing(channel.alloc()), channel.voidPromise());
     OutFrame.of(Frames.REFUSAL, 0, RecordCodec.encodeMessage(new ErrorReply(code, detail)))
@@ -219,7 +219,7 @@ final class ServerConnection extends FrameReader
     count(-memory - answer.requestBytes);
     if (!done.isSuccess() && channel.isActive()) {
       LOG.warn(
-          "{} closes the connection from {}: an answer could not be sent whole: {}",
+          "{} closed the connection from {}: cannot send a reply: {}",
           server.describe(),
           peer,
           String.valueOf(done.cause()));
@@ -274,7 +274,7 @@ final class ServerConnection extends FrameReader
       LOG.debug("{} lost the connection from {}: {}", server.describe(), peer, cause.toString());
     } else {
       LOG.error(
-          "{} closes the connection from {} after an unexpected failure",
+          "{} closed the connection from {} after an unexpected failure",
           server.describe(),
           peer,
           cause);

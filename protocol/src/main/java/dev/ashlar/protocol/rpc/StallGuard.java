@@ -72,10 +72,10 @@ final class StallGuard extends ChannelInboundHandlerAdapter {
       return;
     }
     LOG.info(
-        "{} closes the connection from {}: it {} for {} s",
+        "{} closed the connection from {}: it {} for {} s",
         server,
         peer,
-        looks < LOOKS ? "sent nothing more of a request" : "took nothing of its answers",
+        looks < LOOKS ? "stalled in the middle of a request" : "read no replies",
         limit.toMillis() / 1000.0);
     var _ = ctx.close();
   }

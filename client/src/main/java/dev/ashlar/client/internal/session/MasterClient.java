@@ -376,11 +376,11 @@ public final class MasterClient implements AutoCloseable {
         case TIMEOUT ->
             new AshlarException(
                 ErrorCode.TIMEOUT,
-                "No master said within "
+                "No master confirmed the result within "
                     + limit.toSeconds()
-                    + " s what became of it, the operation may or may not have happened ("
+                    + " s, so the operation may or may not have happened ("
                     + last.getMessage()
-                    + "): look before repeating it",
+                    + "): check before retrying",
                 last);
         case NOT_LEADER ->
             new AshlarException(
@@ -398,7 +398,7 @@ public final class MasterClient implements AutoCloseable {
                     + limit.toSeconds()
                     + " s ("
                     + last.getMessage()
-                    + "): check that the masters run and are reachable at "
+                    + "): check that the masters are running and reachable at "
                     + ring.all(),
                 last);
       };
