@@ -74,6 +74,20 @@ final class FixtureFiles {
     fs.link(replaced, directory, "hard");
     fs.symlink(directory, "soft", "../../mirrored");
     fs.setxattr(replaced, "user.note", bytes(7, 20), false, false);
+    if (level > 1) {
+      writeExtents(fs);
+    }
+  }
+
+  /** Clones, an overwrite across a chunk boundary, and a punched hole. */
+  static void writeExtents(AshlarFileSystem fs) throws IOException {
+    fs.cloneFile(inode(fs, "packed-3"), Attr.ROOT, "clone", StageOptions.DEFAULT);
+    Attr clone =
+        fs.cloneFile(inode(fs, "multi-chunk"), Attr.ROOT, "overwritten", StageOptions.DEFAULT);
+    FileHandle handle = fs.open(clone.inode(), OpenMode.WRITE);
+    fs.write(handle, 2_097_000, ByteBuffer.wrap(bytes(8, 5000)));
+    fs.punchHole(handle, 1000, 70_000);
+    fs.release(handle);
   }
 
   static void verify(AshlarFileSystem fs, int level) throws IOException {
@@ -92,6 +106,13 @@ final class FixtureFiles {
     }
     if (fs.stream(Attr.ROOT).anyMatch(e -> e.name().equals("packed-0"))) {
       throw new AssertionError("A deleted file is back");
+    }
+    if (level > 1) {
+      byte[] overwritten = bytes(1, LARGE);
+      System.arraycopy(bytes(8, 5000), 0, overwritten, 2_097_000, 5000);
+      Arrays.fill(overwritten, 1000, 71_000, (byte) 0);
+      expect(fs, "overwritten", overwritten);
+      expect(fs, "clone", bytes(103, 1000));
     }
   }
 
