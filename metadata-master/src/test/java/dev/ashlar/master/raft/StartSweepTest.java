@@ -335,7 +335,7 @@ final class StartSweepTest {
       Path folder = StartCheck.current(at(copy)).resolve(file).normalize();
       Files.deleteIfExists(folder);
       Files.createDirectory(folder);
-      assertTrue(String.valueOf(accepted(copy)).contains(folder + " is a folder"), file);
+      assertTrue(String.valueOf(accepted(copy)).contains(folder + " is a directory"), file);
       deleteTree(copy);
     }
   }
