@@ -67,6 +67,8 @@ final class MetadataRecoveryTest {
         cluster.start();
         assertReadOnly(fs);
         expect(fs, "kept");
+        InProcessCluster.await(
+            "a current count of whole chunks", () -> fs.status().redundancy().whole() == 1);
         cluster.stopMasters();
       }
       Files.move(master, dir.resolve("old"));

@@ -104,6 +104,17 @@ final class Healing {
     planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, settings);
   }
 
+  /** Updates the totals without rebuilding or moving anything. */
+  void survey(Topology topology) {
+    ClusterView view = strays.within(liveness.snapshot());
+    totals =
+        metadata
+            .read(
+                txn -> planner.plan(txn, topology, view, _ -> false, _ -> false, clock.getAsLong()))
+            .totals();
+    planned = true;
+  }
+
   /** One round. */
   void run(Topology topology) {
     ClusterView view = strays.within(liveness.snapshot());

@@ -183,6 +183,7 @@ public final class Leader {
     duty("record the history", rollback::run);
     duty("migrate and reclaim extents", () -> contentMaintenance.run(!rollback.held()));
     if (rollback.held()) {
+      duty("count redundancy", () -> healing.survey(topology));
       return; // the remaining duties move or delete data
     }
     duty("look after leases", leases::run);

@@ -108,7 +108,7 @@ public final class Metadata {
   }
 
   /** With everything that is applied. */
-  synchronized Topology reload() {
+  public synchronized Topology reload() {
     long now = world.nanoTime();
     topology = new Dated(read(Topology::load), now);
     return topology.topology;

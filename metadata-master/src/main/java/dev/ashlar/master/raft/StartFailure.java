@@ -2,6 +2,7 @@ package dev.ashlar.master.raft;
 
 import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.LmdbLibrary;
 import java.io.IOException;
@@ -61,6 +62,12 @@ final class StartFailure {
   }
 
   private static AshlarException environment(RaftSetup setup, Throwable failure) {
+    if (failure instanceof EnvironmentException) {
+      return new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "Master " + setup.name() + " cannot start: " + failure.getMessage(),
+          failure);
+    }
     String reason =
         failure instanceof AccessDeniedException denied
             ? "no read and write access to " + denied.getFile()

@@ -174,7 +174,7 @@ final class Front implements RpcHandler {
               leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));
       case MasterRequest.GetInventory _ ->
           new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
-      case MasterRequest.StatFs _ -> node.metadata().topology().space(leader.view());
+      case MasterRequest.StatFs _ -> node.metadata().reload().space(leader.view());
       case MasterRequest.GetLayout l -> layout(l, node, leader);
       case MasterRequest.Open o -> open(o, node, leader);
       case MasterRequest.Content c ->

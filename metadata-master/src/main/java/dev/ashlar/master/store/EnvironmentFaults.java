@@ -1,5 +1,6 @@
 package dev.ashlar.master.store;
 
+import dev.ashlar.protocol.EnvironmentException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.util.Map;
@@ -31,7 +32,11 @@ public final class EnvironmentFaults {
     for (Throwable t = failure; t != null; t = t.getCause()) {
       boolean environment =
           switch (t) {
-            case AccessDeniedException _, OutOfMemoryError _, LinkageError _ -> true;
+            case EnvironmentException _,
+                AccessDeniedException _,
+                OutOfMemoryError _,
+                LinkageError _ ->
+                true;
             case LmdbNativeException e -> ERRORS.containsKey(e.getResultCode());
             case IOException e -> endsWithError(String.valueOf(e.getMessage()));
             default -> false;
