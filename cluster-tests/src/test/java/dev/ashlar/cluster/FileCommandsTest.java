@@ -32,12 +32,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Holes, clones and policy changes through the command line, on a single-process cluster. */
+@Tag("extended")
 class FileCommandsTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   @TempDir static Path clusterDir;

@@ -117,6 +117,11 @@ class TreeRoundTripTest {
       sh("p=$(printf '%0199d/' 0{,,,,,,,,,,}); mkdir -p t/$p$p t/$p/e/$p; printf x > t/$p/f");
       put("t");
       assertEquals(1, errors.size());
+      long directory = remote.resolve("/t", false).attr().inode();
+      for (int i = 0; i < 30; i++) {
+        remote.mkdir(directory, "a".repeat(200), 0755);
+        directory = remote.mkdir(directory, "b".repeat(200), 0755).inode();
+      }
       get("/t");
       assertEquals(2, errors.size());
       errors.forEach(e -> assertTrue(e.contains("limited to 4095 bytes") && e.length() < 300, e));
