@@ -42,6 +42,8 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.RiskPage;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.net.InetAddress;
@@ -550,6 +552,16 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Returns the leader's verdict on the cluster, and the further failures that it tolerates. */
   public HealthReport health() throws AshlarException {
     return masters.query(new MasterRequest.GetHealth(), MasterReply.HealthReply.class).report();
+  }
+
+  /** Has every disk verify its checksums and parity now. Does not wait for that. */
+  public ScrubReply.Status startScrub() throws AshlarException {
+    return masters.query(new ScrubRequest.Start(), ScrubReply.Status.class);
+  }
+
+  /** Returns the scrub progress and findings of every disk. */
+  public ScrubReply.Status scrubStatus() throws AshlarException {
+    return masters.query(new ScrubRequest.GetProgress(), ScrubReply.Status.class);
   }
 
   /** Returns one page of the files that would be unreadable without these disks. */

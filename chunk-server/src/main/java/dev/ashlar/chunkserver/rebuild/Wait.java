@@ -9,17 +9,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** Waits for futures whose makers promise an end, with a last limit in case they break it. */
-final class Wait {
+public final class Wait {
   /** Far beyond every limit of peers and disks. */
   private static final long LIMIT_SECONDS = 120;
 
   private final World world;
 
-  Wait(World world) {
+  public Wait(World world) {
     this.world = world;
   }
 
-  <T> T on(CompletableFuture<T> future) throws AshlarException {
+  public <T> T on(CompletableFuture<T> future) throws AshlarException {
     try {
       return world.await(future, TimeUnit.SECONDS.toNanos(LIMIT_SECONDS));
     } catch (ExecutionException e) {

@@ -7,6 +7,8 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.protocol.message.ScrubReport;
+import dev.ashlar.protocol.message.ScrubReport.Activity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -81,6 +83,34 @@ public final class DiskScrub {
     state = ScrubState.load(directory, clockMs.getAsLong());
   }
 
+  /** Starts over at full speed, unless this request was taken up before. */
+  public void request(long number) {
+    if (number > state.request()) {
+      long now = clockMs.getAsLong();
+      searching.restart();
+      state = state.requested(number, now);
+      save(now);
+    }
+  }
+
+  /** For heartbeats. */
+  public ScrubReport.Pass progress() {
+    Search s = state.search();
+    Activity activity =
+        s != null ? Activity.FULL_SPEED : state.waiting() ? Activity.IDLE : Activity.BACKGROUND;
+    return new ScrubReport.Pass(
+        state.request(),
+        activity,
+        s == null ? state.doneBytes() : s.doneBytes(),
+        state.lastRoundMs(),
+        !overdue().isEmpty());
+  }
+
+  /** Blocks found damaged and not yet seen repaired. */
+  public int damagedBlocks() {
+    return known.size();
+  }
+
   /** When to call {@link #step} next, ms since 1970. */
   public long nextMs() {
     return Math.max(notBeforeMs, Math.min(known.nextMs(), walkMs()));
@@ -113,7 +143,7 @@ public final class DiskScrub {
   /** What a person should know: that damage is being searched for, or the alarm; or empty. */
   public String notice() {
     Search s = state.search();
-    return s == null
+    return s == null || s.requested()
         ? overdue()
         : "damage was found, the whole disk is re-read: "
             + s.doneBytes()
@@ -167,10 +197,7 @@ public final class DiskScrub {
   private void search(Search search, long now) throws AshlarException {
     BlockEntry next = searching.next(search.after());
     if (next == null) {
-      LOG.info(
-          "All of the disk in {} was re-read because of damage; {} blocks are known to be damaged",
-          directory,
-          known.size());
+      LOG.info("Finished a full scrub of {}: {} damaged blocks", directory, known.size());
       searching.restart();
       round.restart();
       state = state.searched(search, now);

@@ -1,16 +1,13 @@
 package dev.ashlar.chunkserver.scrub;
 
+import dev.ashlar.chunkserver.store.AtomicFile;
 import dev.ashlar.protocol.BlockKey;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringWriter;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param waiting true when the round is over and the next one is not due to start yet
  * @param lastRoundMs when the last whole round ended, 0 if none has
  * @param search for more damage, null if none is under way; the round stands still meanwhile
+ * @param request the operator's latest request that was taken up
  */
 record ScrubState(
     long startMs,
@@ -31,24 +29,27 @@ record ScrubState(
     long doneBytes,
     boolean waiting,
     long lastRoundMs,
-    @Nullable Search search) {
+    @Nullable Search search,
+    long request) {
   static final String FILE = "scrub.properties";
 
   /**
-   * A pass over the whole disk because damage was found.
+   * A pass over the whole disk because damage was found, or on request.
    *
    * @param startMs when it started, ms since 1970
    * @param after last block checked, null before the first
    * @param doneBytes checked
    * @param again whether damage was met meanwhile where it had already been: then another follows
+   * @param requested whether an operator started it
    */
-  record Search(long startMs, @Nullable BlockKey after, long doneBytes, boolean again) {
+  record Search(
+      long startMs, @Nullable BlockKey after, long doneBytes, boolean again, boolean requested) {
     static Search from(long nowMs) {
-      return new Search(nowMs, null, 0, false);
+      return new Search(nowMs, null, 0, false, false);
     }
 
     Search checked(BlockKey block, long bytes) {
-      return new Search(startMs, block, doneBytes + bytes, again);
+      return new Search(startMs, block, doneBytes + bytes, again, requested);
     }
 
     /** Whether it has passed the place of this block. */
@@ -57,33 +58,44 @@ record ScrubState(
     }
 
     Search repeated() {
-      return new Search(startMs, after, doneBytes, true);
+      return new Search(startMs, after, doneBytes, true, requested);
     }
   }
 
   static ScrubState fresh(long nowMs) {
-    return new ScrubState(nowMs, null, 0, false, 0, null);
+    return new ScrubState(nowMs, null, 0, false, 0, null, 0);
   }
 
   ScrubState checked(BlockKey block, long bytes) {
-    return new ScrubState(startMs, block, doneBytes + bytes, false, lastRoundMs, search);
+    return new ScrubState(startMs, block, doneBytes + bytes, false, lastRoundMs, search, request);
   }
 
   ScrubState ended(long nowMs) {
-    return new ScrubState(startMs, null, doneBytes, true, nowMs, search);
+    return new ScrubState(startMs, null, doneBytes, true, nowMs, search, request);
   }
 
   ScrubState nextRound(long nowMs) {
-    return new ScrubState(nowMs, null, 0, false, lastRoundMs, search);
+    return new ScrubState(nowMs, null, 0, false, lastRoundMs, search, request);
+  }
+
+  ScrubState requested(long number, long nowMs) {
+    return new ScrubState(
+        startMs,
+        after,
+        doneBytes,
+        waiting,
+        lastRoundMs,
+        new Search(nowMs, null, 0, false, true),
+        number);
   }
 
   ScrubState with(Search s) {
-    return new ScrubState(startMs, after, doneBytes, waiting, lastRoundMs, s);
+    return new ScrubState(startMs, after, doneBytes, waiting, lastRoundMs, s, request);
   }
 
   /** The search is through, which is as good as a round that started when it did. */
   ScrubState searched(Search s, long nowMs) {
-    return new ScrubState(s.startMs(), null, s.doneBytes(), true, nowMs, null);
+    return new ScrubState(s.startMs(), null, s.doneBytes(), true, nowMs, null, request);
   }
 
   /** Reads the file; a missing or unreadable one means that a new round starts now. */
@@ -98,7 +110,8 @@ record ScrubState(
           number(p, "done"),
           Boolean.parseBoolean(p.getProperty("waiting")),
           number(p, "last"),
-          p.containsKey("search-start") ? search(p, nowMs) : null);
+          p.containsKey("search-start") ? search(p, nowMs) : null,
+          Long.parseLong(p.getProperty("request", "0")));
     } catch (IOException | IllegalArgumentException e) {
       return fresh(nowMs);
     }
@@ -109,7 +122,8 @@ record ScrubState(
         Math.min(number(p, "search-start"), nowMs),
         block(p, "search-"),
         number(p, "search-done"),
-        Boolean.parseBoolean(p.getProperty("search-again")));
+        Boolean.parseBoolean(p.getProperty("search-again")),
+        Boolean.parseBoolean(p.getProperty("search-requested")));
   }
 
   private static @Nullable BlockKey block(Properties p, String prefix) {
@@ -131,33 +145,18 @@ record ScrubState(
     p.setProperty("done", Long.toString(doneBytes));
     p.setProperty("waiting", Boolean.toString(waiting));
     p.setProperty("last", Long.toString(lastRoundMs));
+    p.setProperty("request", Long.toString(request));
     Search s = search;
     if (s != null) {
       p.setProperty("search-start", Long.toString(s.startMs()));
       put(p, "search-", s.after());
       p.setProperty("search-done", Long.toString(s.doneBytes()));
       p.setProperty("search-again", Boolean.toString(s.again()));
+      p.setProperty("search-requested", Boolean.toString(s.requested()));
     }
     StringWriter text = new StringWriter();
     p.store(text, null);
-    Path fresh = directory.resolve(FILE + ".new");
-    try (FileChannel file =
-        FileChannel.open(
-            fresh,
-            StandardOpenOption.CREATE,
-            StandardOpenOption.TRUNCATE_EXISTING,
-            StandardOpenOption.WRITE)) {
-      ByteBuffer bytes = StandardCharsets.UTF_8.encode(text.toString());
-      while (bytes.hasRemaining()) {
-        file.write(bytes);
-      }
-      file.force(true);
-    }
-    Files.move(
-        fresh,
-        directory.resolve(FILE),
-        StandardCopyOption.ATOMIC_MOVE,
-        StandardCopyOption.REPLACE_EXISTING);
+    AtomicFile.replace(directory.resolve(FILE), text.toString().getBytes(StandardCharsets.UTF_8));
   }
 
   private static void put(Properties p, String prefix, @Nullable BlockKey block) {

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.scrub.ParityVerifier;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -10,11 +11,14 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Set;
@@ -53,6 +57,9 @@ public final class ChunkServer implements AutoCloseable {
 
   /** Of the disks in service, in their order; those that open late get theirs later. */
   private final List<DiskMinder> minders = new CopyOnWriteArrayList<>();
+
+  private final List<ParityWorker> parityWorkers = new CopyOnWriteArrayList<>();
+  private final ParityVerifier parityVerifier;
 
   private @Nullable Disks openDisks;
 
@@ -119,6 +126,7 @@ public final class ChunkServer implements AutoCloseable {
               load::busy,
               world::nanoTime);
       RpcPeers peers = new RpcPeers(others, config.rebuild().slowSource());
+      parityVerifier = new ParityVerifier(peers, Codes::of, world);
       Work work =
           new Work(
               disks, peers, config.rebuild(), throttle, outbox, this::hint, this::suspect, world);
@@ -186,7 +194,9 @@ public final class ChunkServer implements AutoCloseable {
    */
   public List<DiskReport> disks() {
     List<DiskReport> last = lastReports;
-    return last == null ? disks.everything() : last;
+    List<String> order = config.disks().stream().map(d -> d.path().toString()).toList();
+    List<DiskReport> all = last == null ? disks.everything() : last;
+    return all.stream().sorted(Comparator.comparingInt(d -> order.indexOf(d.path()))).toList();
   }
 
   /** Whether a leading master answered the last heartbeat. */
@@ -226,12 +236,23 @@ public final class ChunkServer implements AutoCloseable {
       }
       minders.add(minder);
     }
+    for (ServedDisk d : all.subList(parityWorkers.size(), all.size())) {
+      try {
+        parityWorkers.add(new ParityWorker(config, d, this::locate, parityVerifier, world));
+      } catch (OutOfMemoryError e) {
+        LOG.error("Cannot start the parity scrub thread for {}", d.path(), e);
+        return;
+      }
+    }
   }
 
   private boolean stopMinders() {
     boolean ended = true;
     for (DiskMinder minder : minders) {
       ended &= minder.stop();
+    }
+    for (ParityWorker worker : parityWorkers) {
+      ended &= worker.stop();
     }
     return ended;
   }
@@ -266,6 +287,7 @@ public final class ChunkServer implements AutoCloseable {
     disks.join(orders.cluster());
     boolean formatted = disks.format(reportedBlank, orders.held(), world);
     for (ServedDisk d : disks.all()) {
+      d.scrub().request(orders.scrubRequest());
       if (d.fresh()) {
         chore(joining, d.id(), d::adopt);
       }
@@ -337,6 +359,14 @@ public final class ChunkServer implements AutoCloseable {
     if (!taken) {
       suspects.remove(b);
     }
+  }
+
+  private ScrubReply.Located locate(long group, long chunk) throws AshlarException {
+    if (master().call(new ScrubRequest.Locate(group, chunk))
+        instanceof ScrubReply.Located located) {
+      return located;
+    }
+    throw new AshlarException(ErrorCode.INTERNAL, "Unexpected answer to a chunk lookup");
   }
 
   private MasterLink master() throws AshlarException {

@@ -60,9 +60,7 @@ final class DiskMinder {
     this.outbox = outbox;
     this.news = news;
     stamps = new StampWriter(disk, world);
-    // The wall clock of now, but one that nobody sets back: the scrub would wait for as long.
-    long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
-    clockMs = () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
+    clockMs = steadyClockMs(world);
     scrub =
         new DiskScrub(
             disk.path(),
@@ -72,6 +70,12 @@ final class DiskMinder {
             clockMs,
             outbox::bad);
     name = server + "-disk-" + disk.id();
+  }
+
+  /** Starts at the wall clock but is never set back, which would delay a scrub. */
+  static LongSupplier steadyClockMs(World world) {
+    long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
+    return () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
   }
 
   void start() {
@@ -160,6 +164,10 @@ final class DiskMinder {
     }
     disk.takeDamage().forEach(scrub::damaged);
     DiskState state = disk.store().report().state();
+    if (state != DiskState.FAILED && !disk.foreign()) {
+      scrub.request(disk.scrub().request());
+    }
+    disk.scrub().checksums(scrub.progress(), scrub.damagedBlocks());
     if (state != told) {
       if (state == DiskState.FAILED) {
         LOG.error(

@@ -6,13 +6,11 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
-import dev.ashlar.protocol.message.ScrubReport;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +32,7 @@ final class ServedDisk {
   /** The latest stamp from the masters, possibly not stored yet; empty if none came. */
   private volatile byte[] stamp = new byte[0];
 
-  private volatile @Nullable ScrubReport scrub;
+  private final ScrubBoard scrub = new ScrubBoard();
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
   ServedDisk(DiskDir dir, BlockStore store, DiskLane lane) {
@@ -142,8 +140,8 @@ final class ServedDisk {
     stamp = latest;
   }
 
-  void scrub(ScrubReport progress) {
-    scrub = progress;
+  ScrubBoard scrub() {
+    return scrub;
   }
 
   DiskReport report() {
@@ -173,6 +171,6 @@ final class ServedDisk {
         error,
         history,
         r.fileSystem(),
-        scrub);
+        scrub.report());
   }
 }

@@ -12,6 +12,8 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.TaskResult;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.EventLoops;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcOptions;
@@ -25,6 +27,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
@@ -48,6 +51,8 @@ final class FakeMaster implements AutoCloseable {
   private long cluster = CLUSTER;
   private String leader = "";
   private int refused;
+  volatile long scrubRequest;
+  final Map<Long, ScrubReply.Located> chunks = new ConcurrentHashMap<>();
   volatile List<DiskHold> held = List.of();
   volatile byte[] stamp = new byte[0];
   private long nextTask;
@@ -97,6 +102,8 @@ final class FakeMaster implements AutoCloseable {
           bad.add(new BadBlock(b.block(), b.disk(), b.reason()));
           request.reply(new MasterReply.Done());
         }
+        case ScrubRequest.Locate l ->
+            request.reply(chunks.getOrDefault(l.chunk(), new ScrubReply.Located("", null)));
         default -> request.fail(ErrorCode.INVALID, "not faked");
       }
       notifyAll();
@@ -127,7 +134,8 @@ final class FakeMaster implements AutoCloseable {
             List.of(),
             0)
         .withHeld(held)
-        .withStamp(stamp);
+        .withStamp(stamp)
+        .withScrubRequest(scrubRequest);
   }
 
   synchronized void cluster(long id) {

@@ -32,6 +32,7 @@ public final class ClientCommands {
                 new RiskCommand(),
                 new FsckCommand(),
                 new UpgradeCommand(),
+                new ScrubCommand(),
                 new WaitHealthyCommand(),
                 new ServerCommand(),
                 new DiskCommand(),

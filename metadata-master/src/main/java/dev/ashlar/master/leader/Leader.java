@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
+import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Placement;
@@ -55,6 +56,7 @@ public final class Leader {
   private final Signing signing;
   private final RollbackGuard rollback;
   private final DiskAdmission admission;
+  private final ScrubCoordinator scrubs;
   private final Leases leases;
   private final ContentService content;
   private final ContentMaintenance contentMaintenance;
@@ -113,6 +115,8 @@ public final class Leader {
     health.register(admission::healthReasons);
     content = new ContentService(metadata, leases);
     contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
+    scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
+    health.register(scrubs::healthReasons);
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing =
@@ -152,6 +156,10 @@ public final class Leader {
 
   public Leases leases() {
     return leases;
+  }
+
+  public ScrubCoordinator scrubs() {
+    return scrubs;
   }
 
   public DiskAdmission admission() {
@@ -238,6 +246,7 @@ public final class Leader {
             wallMs.getAsLong())
         .withStamp(rollback.stamp())
         .withProbes(liveness.probes(h.server(), h.probed()))
+        .withScrubRequest(scrubs.requestFor(h))
         .withHeld(admission.review(h, topology));
   }
 

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.Arrays;
@@ -169,6 +170,8 @@ final class Front implements RpcHandler {
       case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
       case RecoveryRequest.ReadBackup b -> node.backups().read(b);
+      case ScrubRequest s ->
+          node.metadata().read(txn -> leader.scrubs().answer(s, txn, leader.tokens()));
       case MasterRequest.GetToken _ ->
           new MasterReply.TokenReply(
               leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));

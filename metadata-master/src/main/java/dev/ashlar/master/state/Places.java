@@ -25,7 +25,7 @@ public final class Places {
    * @param doubtful whether to name also blocks that do not count, if too few others can be read:
    *     most of their bytes may be good, and a reader checks each slice
    */
-  static ChunkPlace reading(
+  public static ChunkPlace reading(
       int index, ChunkRow row, GroupRow group, ClusterView view, Tokens tokens, boolean doubtful) {
     Policy policy = Policies.of(group.policy());
     List<BlockPlace> blocks = places(row, group, policy, view, v -> v.health().readable());

@@ -113,6 +113,9 @@ public sealed interface MasterReply extends Message {
   @Tag(314)
   record TokenReply(BlockToken token) implements MasterReply {}
 
+  /** Answers about scrubbing. */
+  sealed interface Scrub extends MasterReply permits ScrubReply {}
+
   /**
    * @param incarnation random number of the answering master's directory
    * @param formed whether that directory belongs to a cluster already

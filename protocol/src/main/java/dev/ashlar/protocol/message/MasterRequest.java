@@ -135,6 +135,9 @@ public sealed interface MasterRequest extends Message {
   @Tag(114)
   record GetToken() implements MasterRequest {}
 
+  /** Requests about scrubbing. */
+  sealed interface Scrub extends MasterRequest permits ScrubRequest {}
+
   /**
    * Administration of the masters: {@code snapshot}, {@code transfer PEER}, {@code add-master PEER
    * RAFT-ADDRESS CLIENT-ADDRESS}, {@code remove-master PEER}, {@code replace-master OLD NEW

@@ -11,6 +11,10 @@ package dev.ashlar.protocol.message;
  */
 public record ScrubReport(
     Pass checksums, Pass parity, long damagedBlocks, long skippedChunks, long[] mismatchedChunks) {
+  /** No rebuild helps: every block is as its writer committed it. */
+  public static final String MISMATCH_REMEDY =
+      "Run 'ashlar fsck --verify' to name the files, then check them and store them again";
+
   /**
    * Progress of one kind of pass.
    *
@@ -19,7 +23,10 @@ public record ScrubReport(
    * @param completedMs when the last full pass ended, ms since 1970; 0 if none has
    */
   public record Pass(
-      long request, Activity activity, long doneBytes, long completedMs, boolean overdue) {}
+      long request, Activity activity, long doneBytes, long completedMs, boolean overdue) {
+    /** Before the saved progress was read. */
+    public static final Pass UNKNOWN = new Pass(0, Activity.IDLE, 0, 0, false);
+  }
 
   /** The order is the wire format: append only. */
   public enum Activity {

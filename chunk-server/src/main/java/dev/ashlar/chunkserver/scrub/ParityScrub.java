@@ -1,0 +1,245 @@
+package dev.ashlar.chunkserver.scrub;
+
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubReport;
+import dev.ashlar.protocol.message.ScrubReport.Activity;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares parity with data for one disk's share of the chunks. Checksums cannot find parity that a
+ * writer computed wrongly. Separate from {@link DiskScrub}, which must go on without the network.
+ * One thread, which also decides when to step.
+ */
+public final class ParityScrub {
+  private static final Logger LOG = LoggerFactory.getLogger(ParityScrub.class);
+  private static final long SAVE_MS = 60_000;
+  private static final long RETRY_MS = 1_000;
+
+  /** Bounds the lookups at the leader when chunks are tiny. */
+  private static final long MIN_CHUNK_MS = 5;
+
+  /** Remembered and reported per disk; further ones are only logged. */
+  private static final int MAX_MISMATCHES = 100;
+
+  /** Asks the leader where a chunk is. */
+  public interface Locator {
+    ScrubReply.Located locate(long group, long chunk) throws AshlarException;
+  }
+
+  private final Path directory;
+  private final BlockStore store;
+  private final ScrubPace pace;
+  private final long bytesPerSecond;
+  private final LongSupplier clockMs;
+  private final Locator locator;
+  private final ParityVerifier verifier;
+  private final Walk walk;
+
+  /** By placement group; cleared for each pass. */
+  private final Map<Long, Policy> policies = new HashMap<>();
+
+  private ParityProgress state;
+  private long notBeforeMs;
+  private long savedMs;
+  private boolean retried;
+
+  /**
+   * Resumes from the saved progress. Reads the disk, which may hang.
+   *
+   * @param clockMs ms since 1970, never set back while this runs
+   */
+  public ParityScrub(
+      Path directory,
+      BlockStore store,
+      Duration period,
+      long bytesPerSecond,
+      LongSupplier clockMs,
+      Locator locator,
+      ParityVerifier verifier) {
+    this.directory = directory;
+    this.store = store;
+    this.bytesPerSecond = bytesPerSecond;
+    this.clockMs = clockMs;
+    this.locator = locator;
+    this.verifier = verifier;
+    pace = new ScrubPace(period.toMillis());
+    walk = new Walk(store);
+    savedMs = clockMs.getAsLong();
+    state = ParityProgress.load(directory, savedMs);
+  }
+
+  /** The block whose disk compares the chunk: block 0 or a parity block, which every chunk has. */
+  private static int responsibleIndex(Policy policy, long chunk) {
+    // Hashed, since the chunk ids of a group may come in strides.
+    int choice = (int) ((chunk * 0x9E3779B97F4A7C15L >>> 33) % (policy.m() + 1));
+    return choice == 0 ? 0 : policy.k() + choice - 1;
+  }
+
+  /** Starts over at full speed, unless this request was taken up before. */
+  public void request(long number) {
+    if (number > state.request()) {
+      restart(number, Activity.FULL_SPEED);
+    }
+  }
+
+  private void restart(long number, Activity speed) {
+    state = state.restarted(number, speed, clockMs.getAsLong());
+    walk.restart();
+    policies.clear();
+    save();
+  }
+
+  /** When to call {@link #step} next, ms since 1970. */
+  public long nextMs() {
+    long dueMs =
+        switch (state.activity()) {
+          case IDLE -> state.startMs() + pace.aimMs();
+          case BACKGROUND ->
+              pace.nextMs(state.startMs(), state.doneBytes(), store.report().usedBytes());
+          case FULL_SPEED -> 0;
+        };
+    return Math.max(notBeforeMs, dueMs);
+  }
+
+  /**
+   * Deals with the next block.
+   *
+   * @throws AshlarException if the leader or the disk does not answer; the step can be repeated
+   */
+  public void step() throws AshlarException {
+    if (state.activity() == Activity.IDLE) {
+      restart(state.request(), Activity.BACKGROUND);
+    }
+    BlockEntry block = walk.next(state.after());
+    if (block == null) {
+      state = state.completed(clockMs.getAsLong());
+      save();
+      return;
+    }
+    Outcome outcome = block.sealed() ? compare(block) : Outcome.DONE;
+    retried = outcome == Outcome.RETRY;
+    if (!retried) {
+      walk.taken();
+      state = state.advanced(block, outcome == Outcome.SKIPPED);
+    }
+    if (clockMs.getAsLong() - savedMs >= SAVE_MS) {
+      save();
+    }
+  }
+
+  private enum Outcome {
+    DONE,
+    RETRY,
+    SKIPPED
+  }
+
+  private Outcome compare(BlockEntry block) throws AshlarException {
+    BlockKey key = block.block();
+    Policy known = policies.get(block.group());
+    if (known != null && !isResponsible(known, key)) {
+      return Outcome.DONE;
+    }
+    notBeforeMs = clockMs.getAsLong() + MIN_CHUNK_MS;
+    ScrubReply.Located located = locator.locate(block.group(), key.chunk());
+    ChunkPlace chunk = located.place();
+    if (chunk == null || chunk.version() != key.version()) {
+      return Outcome.DONE; // uncommitted or deleted
+    }
+    Policy policy = policies.computeIfAbsent(block.group(), _ -> Policy.parse(located.policy()));
+    if (!isResponsible(policy, key)) {
+      return Outcome.DONE;
+    }
+    notBeforeMs += 1000 * (chunk.storedLength() + policy.m() * block.length()) / bytesPerSecond;
+    try {
+      note(key, verifier.matches(policy, chunk));
+      return Outcome.DONE;
+    } catch (AshlarException e) {
+      LOG.debug("Cannot compare the parity of {}: {}", key, e.getMessage());
+      if (retried || e.code() == ErrorCode.DATA_AWAY) {
+        return Outcome.SKIPPED;
+      }
+      notBeforeMs = clockMs.getAsLong() + RETRY_MS; // it may have been moved or deleted meanwhile
+      return Outcome.RETRY;
+    }
+  }
+
+  private static boolean isResponsible(Policy policy, BlockKey block) {
+    return policy.m() > 0 && responsibleIndex(policy, block.chunk()) == block.index();
+  }
+
+  private void note(BlockKey block, boolean matches) {
+    List<BlockKey> mismatched = new ArrayList<>(state.mismatched());
+    mismatched.remove(block);
+    if (!matches) {
+      LOG.error(
+          "The parity of chunk {} does not match its data. {}",
+          Long.toHexString(block.chunk()),
+          ScrubReport.MISMATCH_REMEDY);
+      if (mismatched.size() < MAX_MISMATCHES) {
+        mismatched.add(block);
+      }
+    }
+    if (!mismatched.equals(state.mismatched())) {
+      state = state.withMismatched(mismatched);
+      save();
+    }
+  }
+
+  /** Drops the findings for blocks that have left this disk. */
+  public void forgetDeleted() throws AshlarException {
+    for (BlockKey block : state.mismatched()) {
+      try {
+        store.stat(block);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.VERSION_GONE) {
+          throw e;
+        }
+        note(block, true);
+      }
+    }
+  }
+
+  /** For heartbeats; the fields about checksums are left empty. */
+  public ScrubReport report() {
+    boolean overdue =
+        state.activity() != Activity.IDLE && clockMs.getAsLong() > pace.dueMs(state.startMs());
+    return new ScrubReport(
+        ScrubReport.Pass.UNKNOWN,
+        new ScrubReport.Pass(
+            state.request(), state.activity(), state.doneBytes(), state.completedMs(), overdue),
+        0,
+        state.skippedChunks(),
+        state.mismatched().stream().mapToLong(BlockKey::chunk).toArray());
+  }
+
+  /** Keeps the progress for the next start, unless the path no longer holds this disk. */
+  public void save() {
+    savedMs = clockMs.getAsLong();
+    store.check();
+    if (store.report().state() == DiskState.FAILED) {
+      return;
+    }
+    try {
+      state.save(directory);
+    } catch (IOException e) {
+      LOG.warn("Cannot save the parity scrub progress in {}: {}", directory, e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.chunkserver.scrub.ParityScrub;
+import dev.ashlar.chunkserver.scrub.ParityVerifier;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The thread that runs one disk's {@link ParityScrub}. */
+final class ParityWorker {
+  private static final Logger LOG = LoggerFactory.getLogger(ParityWorker.class);
+  private static final long POLL_MS = 2_000;
+
+  /** After a bug, or an answer from a leader that is too old to locate chunks. */
+  private static final long LONG_RETRY_MS = 60_000;
+
+  private static final long STOP_MS = 5_000;
+
+  private final ServedDisk disk;
+  private final LongSupplier clockMs;
+  private final World.Signal stop;
+  private final World.Running thread;
+
+  /** Starts the thread. */
+  ParityWorker(
+      ChunkServerConfig config,
+      ServedDisk disk,
+      ParityScrub.Locator locator,
+      ParityVerifier verifier,
+      World world) {
+    this.disk = disk;
+    clockMs = DiskMinder.steadyClockMs(world);
+    stop = world.signal();
+    ChunkServerConfig.Timing timing = config.timing();
+    thread =
+        world.start(
+            config.name() + "-parity-" + DiskName.id(disk.id()),
+            () ->
+                run(
+                    new ParityScrub(
+                        disk.path(),
+                        disk.store(),
+                        timing.scrubPeriod(),
+                        timing.scrubBytesPerSecond(),
+                        clockMs,
+                        locator,
+                        verifier)));
+  }
+
+  private void run(ParityScrub scrub) {
+    try {
+      long waitMs = 0;
+      while (!stop.await(TimeUnit.MILLISECONDS.toNanos(waitMs))) {
+        waitMs = disk.foreign() ? POLL_MS : turn(scrub);
+        disk.scrub().parity(scrub.report());
+      }
+      if (!disk.foreign()) {
+        scrub.save();
+      }
+    } catch (InterruptedException e) {
+      LOG.debug("The parity scrub of {} was interrupted", disk.path());
+    }
+  }
+
+  /** Returns how long to wait before the next turn, in ms. */
+  private long turn(ParityScrub scrub) {
+    try {
+      scrub.request(disk.scrub().request());
+      scrub.forgetDeleted();
+      if (scrub.nextMs() <= clockMs.getAsLong()) {
+        scrub.step();
+      }
+      return Math.clamp(scrub.nextMs() - clockMs.getAsLong(), 0, POLL_MS);
+    } catch (AshlarException e) {
+      LOG.debug("The parity scrub of {} is paused: {}", disk.path(), e.getMessage());
+      return e.code() == ErrorCode.UNSUPPORTED_VERSION ? LONG_RETRY_MS : POLL_MS;
+    } catch (RuntimeException | VirtualMachineError | LinkageError e) {
+      LOG.error("The parity scrub of {} failed, will retry", disk.path(), e);
+      return LONG_RETRY_MS;
+    }
+  }
+
+  /** Returns whether the thread ended in time. */
+  boolean stop() {
+    stop.raise();
+    return thread.join(STOP_MS);
+  }
+}

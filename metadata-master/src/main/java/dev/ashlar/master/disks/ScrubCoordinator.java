@@ -1,0 +1,126 @@
+package dev.ashlar.master.disks;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.Places;
+import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubReport;
+import dev.ashlar.protocol.message.ScrubRequest;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongFunction;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts scrubs and collects their state. A request is a growing number that goes out with every
+ * heartbeat answer. Disks store and report it, so a new leader learns it from them, and a server
+ * that was away catches up. Thread-safe.
+ */
+public final class ScrubCoordinator {
+  private final ClusterView view;
+  private final LongFunction<@Nullable DiskReport> reports;
+  private final LongSupplier wallMs;
+  private final AtomicLong request = new AtomicLong();
+
+  public ScrubCoordinator(
+      ClusterView view, LongFunction<@Nullable DiskReport> reports, LongSupplier wallMs) {
+    this.view = view;
+    this.reports = reports;
+    this.wallMs = wallMs;
+  }
+
+  /** Returns the request number for the answer to this heartbeat. */
+  public long requestFor(Heartbeat h) {
+    for (DiskReport disk : h.disks()) {
+      ScrubReport scrub = disk.scrub();
+      if (scrub != null) {
+        request.accumulateAndGet(scrub.checksums().request(), Math::max);
+      }
+    }
+    return request.get();
+  }
+
+  /** To be called after a read barrier. */
+  public ScrubReply answer(ScrubRequest asked, ReadTxn txn, Tokens tokens) {
+    return switch (asked) {
+      case ScrubRequest.Start _ -> {
+        request.updateAndGet(last -> Math.max(last + 1, wallMs.getAsLong()));
+        yield status(Topology.load(txn));
+      }
+      case ScrubRequest.GetProgress _ -> status(Topology.load(txn));
+      case ScrubRequest.Locate locate -> locate(locate, new Tables(txn), tokens);
+    };
+  }
+
+  private ScrubReply locate(ScrubRequest.Locate asked, Tables tables, Tokens tokens) {
+    GroupRow group = tables.group(asked.group());
+    ChunkRow row = tables.chunkById(asked.group(), asked.chunk());
+    return group == null || row == null
+        ? new ScrubReply.Located("", null)
+        : new ScrubReply.Located(
+            group.policy(), Places.reading(0, row, group, view, tokens, false));
+  }
+
+  private ScrubReply.Status status(Topology topology) {
+    List<ScrubReply.Disk> disks = new ArrayList<>();
+    for (DiskRow row : topology.disks().values()) {
+      Health health = view.disk(row.id()).health();
+      DiskReport report = health.readable() ? reports.apply(row.id()) : null;
+      if (health != Health.LOST) {
+        disks.add(
+            new ScrubReply.Disk(
+                row.id(),
+                row.server(),
+                row.path(),
+                report == null ? 0 : report.usedBytes(),
+                report == null ? null : report.scrub()));
+      }
+    }
+    disks.sort(Comparator.comparing(ScrubReply.Disk::server).thenComparing(ScrubReply.Disk::path));
+    return new ScrubReply.Status(request.get(), disks);
+  }
+
+  /** Parity mismatches and overdue scrubs. */
+  public List<HealthReason> healthReasons(Topology topology) {
+    List<HealthReason> reasons = new ArrayList<>();
+    for (ScrubReply.Disk disk : status(topology).disks()) {
+      ScrubReport scrub = disk.report();
+      if (scrub == null) {
+        continue;
+      }
+      String subject = "The scrub of disk " + DiskName.of(disk.disk(), disk.server(), disk.path());
+      if (scrub.mismatchedChunks().length > 0) {
+        reasons.add(
+            HealthReason.error(
+                "PARITY_MISMATCH",
+                subject
+                    + " found "
+                    + scrub.mismatchedChunks().length
+                    + " chunks whose parity does not match their data",
+                ScrubReport.MISMATCH_REMEDY));
+      }
+      if (scrub.checksums().overdue() || scrub.parity().overdue()) {
+        reasons.add(
+            HealthReason.warn(
+                "SCRUB_OVERDUE",
+                subject + " is overdue",
+                "Raise --scrub-rate or --scrub-period on that server"));
+      }
+    }
+    return reasons;
+  }
+}

@@ -1,0 +1,26 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Answers to a {@link ScrubRequest}. */
+public sealed interface ScrubReply extends MasterReply.Scrub {
+  /**
+   * @param request identifies the latest scrub that an operator started, 0 if none
+   */
+  @Tag(1350)
+  record Status(long request, List<Disk> disks) implements ScrubReply {}
+
+  /**
+   * @param report null if the disk is out of service, or its server does not report scrubs
+   */
+  record Disk(
+      long disk, String server, String path, long usedBytes, @Nullable ScrubReport report) {}
+
+  /**
+   * @param place of the committed version with a read token; null, and policy empty, if there is
+   *     none
+   */
+  @Tag(1351)
+  record Located(String policy, @Nullable ChunkPlace place) implements ScrubReply {}
+}
