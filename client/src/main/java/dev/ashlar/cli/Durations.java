@@ -6,9 +6,9 @@ import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Durations as people write them: 500ms, 90s, 2m, 1.5h, 14d. */
+/** Durations as people write them: 500ms, 90s, 10min, 1h30m, 1.5h, 2w. */
 public final class Durations {
-  private static final Pattern TEXT = Pattern.compile("(\\d{1,9}(?:\\.\\d{1,6})?)\\s*(ms|s|m|h|d)");
+  private static final Pattern PART = Pattern.compile("(\\d{1,9}(?:\\.\\d{1,6})?)\\s*([a-z]+)\\s*");
 
   private Durations() {}
 
@@ -18,27 +18,40 @@ public final class Durations {
    * @throws IllegalArgumentException with a sentence that says what is accepted
    */
   public static Duration parse(String text) {
-    Matcher t = TEXT.matcher(text.strip().toLowerCase(Locale.ROOT));
-    if (!t.matches()) {
-      throw new IllegalArgumentException(
-          "'"
-              + text
-              + "' is not a duration: write a number and a unit (ms, s, m, h, d), as in 500ms, 90s or 2m");
-    }
-    long unitMs =
-        switch (t.group(2)) {
-          case "ms" -> 1;
-          case "s" -> 1_000;
-          case "m" -> 60_000;
-          case "h" -> 3_600_000;
-          default -> 86_400_000;
-        };
-    BigDecimal ns =
-        new BigDecimal(t.group(1)).multiply(BigDecimal.valueOf(unitMs)).movePointRight(6);
+    String parts = text.strip().toLowerCase(Locale.ROOT);
+    Matcher part = PART.matcher(parts);
+    BigDecimal ms = BigDecimal.ZERO;
+    long previousUnitMs = Long.MAX_VALUE;
+    do {
+      long unitMs = part.lookingAt() ? unitMs(part.group(2)) : 0;
+      if (unitMs == 0 || unitMs >= previousUnitMs) {
+        throw new IllegalArgumentException(
+            "'"
+                + text
+                + "' is not a duration: write a number and a unit (ms, s, m, h, d, w), as in 500ms, 90s or 1h30m");
+      }
+      ms = ms.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unitMs)));
+      previousUnitMs = unitMs;
+      part.region(part.end(), parts.length());
+    } while (part.regionStart() < parts.length());
+    BigDecimal ns = ms.movePointRight(6);
     if (ns.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
       throw new IllegalArgumentException("'" + text + "' is longer than 292 years");
     }
     return Duration.ofNanos(ns.longValue());
+  }
+
+  /** 0 for an unknown unit. */
+  private static long unitMs(String unit) {
+    return switch (unit) {
+      case "ms", "msec", "millis", "millisecond", "milliseconds" -> 1;
+      case "s", "sec", "secs", "second", "seconds" -> 1_000;
+      case "m", "min", "mins", "minute", "minutes" -> 60_000;
+      case "h", "hr", "hrs", "hour", "hours" -> 3_600_000;
+      case "d", "day", "days" -> 86_400_000;
+      case "w", "week", "weeks" -> 604_800_000;
+      default -> 0;
+    };
   }
 
   /** The shortest text that {@link #parse} reads as the same, in whole ms. */

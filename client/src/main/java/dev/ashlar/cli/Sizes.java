@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 /** Numbers of bytes as people write and read them. */
 public final class Sizes {
   private static final Pattern TEXT =
-      Pattern.compile("(\\d{1,18}(?:\\.\\d{1,6})?)\\s*(?:([kmgtp])(?:i?b)?|b)?");
+      Pattern.compile("(\\d{1,18}(?:\\.\\d{1,6})?)\\s*(?:([kmgtp])i?b?|b)?");
   private static final String UNITS = "KMGTPE";
 
   private Sizes() {}
@@ -29,9 +29,15 @@ public final class Sizes {
     int power = t.group(2) == null ? 0 : UNITS.toLowerCase(Locale.ROOT).indexOf(t.group(2)) + 1;
     BigDecimal bytes = new BigDecimal(t.group(1)).multiply(BigDecimal.valueOf(1L << 10 * power));
     if (bytes.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
-      throw new IllegalArgumentException("'" + text + "' is more bytes than 8 EiB");
+      throw new IllegalArgumentException("'" + text + "' is larger than 8 EiB");
     }
     return bytes.longValue();
+  }
+
+  /** The text with the largest unit that {@link #parse} reads as the same. */
+  public static String exact(long bytes) {
+    int power = bytes == 0 ? 0 : Math.min(5, Long.numberOfTrailingZeros(bytes) / 10);
+    return (bytes >> 10 * power) + (power == 0 ? "" : "kmgtp".substring(power - 1, power));
   }
 
   /** 0 B, 1023 B, 1.0 KiB, 12 MiB: two or three digits. */

@@ -2,22 +2,26 @@ package dev.ashlar.launcher;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
-import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.config.Addresses;
+import dev.ashlar.launcher.config.Setting;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.ArrayList;
+import java.net.InetSocketAddress;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 
 /** chunk-server: one server with its disks, in the foreground. */
 final class ChunkServerCommand implements CliCommand {
   private static final int MAX_SLOTS = 64;
+  private static final int DEFAULT_PORT = 7430;
 
   @Override
   public String name() {
@@ -26,7 +30,7 @@ final class ChunkServerCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "run one chunk server of a real cluster";
+    return "run a chunk server";
   }
 
   @Override
@@ -36,63 +40,68 @@ final class ChunkServerCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "Serves in the foreground until SIGTERM or Ctrl-C. Each --disk is a directory, best on a device of its own; SIZE is the most that is used of it.";
+    return "Runs in the foreground until SIGTERM or Ctrl-C. Each --disk is a directory, ideally on its own device; SIZE limits the space used. An empty directory is formatted once the masters agree.";
   }
 
   @Override
   public Options options() {
     Options options = ServerArguments.common();
     options.addOption(
-        ServerArguments.option(
-            "name", "NAME", "unique in the cluster, the same after every restart"));
-    options.addOption(ServerArguments.option("listen", "HOST:PORT", "where it takes requests"));
+        ServerArguments.option("name", "NAME", "unique server name; keep it across restarts"));
+    options.addOption(
+        ServerArguments.option("listen", "HOST:PORT", "address to listen on (default port 7430)"));
     options.addOption(
         ServerArguments.option(
             "advertise",
             "HOST:PORT",
-            "what the others are told of that (default: the listening address)"));
+            "address that clients and other servers connect to (default: --listen, as written)"));
     options.addOption(
-        ServerArguments.option("masters", "HOST:PORT,...", "client addresses of the masters"));
+        ServerArguments.option(
+            "masters", "HOST:PORT,...", "client addresses of the masters (default port 7420)"));
     options.addOption(
         Option.builder()
             .longOpt("disk")
             .hasArgs()
             .argName("DIR[=SIZE]")
-            .desc("data directory, made if missing; once for each disk")
+            .desc(
+                "data directory, created if missing; repeat for each disk, or use a range: /disk{1...4}")
             .get());
     options.addOption(
         ServerArguments.option(
             "domain",
             "LABEL",
-            "failure domain, such as host or rack; groups spread over different ones (default: the name)"));
+            "failure domain, such as a host or rack; blocks are spread across domains (default: the name)"));
     options.addOption(
-        ServerArguments.option("heartbeat", "TIME", "between heartbeats (default 1s)"));
-    options.addOption(
-        ServerArguments.option(
-            "disk-check", "TIME", "between looks at each disk's directory (default 1s)"));
+        ServerArguments.option("heartbeat", "TIME", "heartbeat interval (default 1s)"));
     options.addOption(
         ServerArguments.option(
-            "disk-hang",
-            "TIME",
-            "a disk that does not answer for so long has failed (default 2m)"));
+            "disk-check", "TIME", "interval between checks of each disk's directory (default 1s)"));
+    options.addOption(
+        ServerArguments.option(
+            "disk-hang", "TIME", "fail a disk that does not respond for this long (default 2m)"));
     options.addOption(
         ServerArguments.option(
             "scrub-period",
             "TIME",
-            "every block is re-read and checked within this (default 14d)"));
+            "verify every block and its parity within this period (default 14d)"));
     options.addOption(
         ServerArguments.option(
             "scrub-rate",
             "SIZE",
-            "most bytes per second that the scrub of one disk reads (default 64m)"));
-    options.addOption(
-        ServerArguments.option("rebuild-slots", "N", "blocks rebuilt at a time (default 2)"));
+            "read limit per disk in bytes per second, for checksums and for parity each (default 64m)"));
     options.addOption(
         ServerArguments.option(
-            "rebuild-rate", "SIZE", "most bytes per second of all rebuilds here (default 1g)"));
+            "rebuild-slots", "N", "number of concurrent block rebuilds (default 2)"));
     options.addOption(
         ServerArguments.option(
-            "rebuild-busy-rate", "SIZE", "the same while clients are served (default 256m)"));
+            "rebuild-rate",
+            "SIZE",
+            "rebuild limit of this server in bytes per second (default 1g)"));
+    options.addOption(
+        ServerArguments.option(
+            "rebuild-busy-rate",
+            "SIZE",
+            "rebuild limit while clients are being served (default 256m)"));
     options.addOption(
         ServerArguments.option(
             "host", "LABEL", "the machine it runs on (default: host name and machine id)"));
@@ -124,23 +133,23 @@ final class ChunkServerCommand implements CliCommand {
   }
 
   static ChunkServerConfig config(ServerArguments a) throws UsageException {
-    String name = a.need("name");
-    String listen = a.need("listen");
-    List<String> masters = new ArrayList<>();
-    for (String master : a.all("masters")) {
-      masters.add(ServerArguments.hostPort("masters", master));
+    String name = a.required("name").text();
+    InetSocketAddress bind = Addresses.resolve(a.required("listen"), DEFAULT_PORT);
+    String advertise = advertise(a, bind);
+    Set<String> masters = new LinkedHashSet<>();
+    for (Setting master : a.list("masters")) {
+      masters.add(Addresses.hostPort(master, ClientConfig.DEFAULT_PORT));
     }
+    a.show("masters", List.copyOf(masters));
     Timing t = Timing.DEFAULT;
     RebuildLimits r = RebuildLimits.DEFAULT;
     try {
       return new ChunkServerConfig(
           name,
-          ServerArguments.address("listen", listen),
-          a.text("advertise") == null
-              ? ""
-              : ServerArguments.hostPort("advertise", a.need("advertise")),
-          masters,
-          disks(a),
+          bind,
+          advertise,
+          List.copyOf(masters),
+          a.disks("disk"),
           a.text("domain", name),
           new Timing(
               a.duration("heartbeat", t.heartbeat()),
@@ -157,23 +166,23 @@ final class ChunkServerCommand implements CliCommand {
           ChunkServerConfig.REPORT_BLOCKS,
           a.text("host", HostIdentity.detect(name)));
     } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()), e);
+      throw a.invalid(e);
     }
   }
 
-  private static List<DiskDir> disks(ServerArguments a) throws UsageException {
-    List<DiskDir> disks = new ArrayList<>();
-    for (String text : a.each("disk")) {
-      if (text.contains(",/")) {
-        throw new UsageException("--disk stands once for each disk, not '" + text + "'");
-      }
-      int equals = text.lastIndexOf('=');
-      Path path =
-          Path.of(equals < 0 ? text : text.substring(0, equals)).toAbsolutePath().normalize();
-      disks.add(
-          new DiskDir(
-              path, equals < 0 ? 0 : ServerArguments.size("disk", text.substring(equals + 1))));
+  /** Empty if the listening address is advertised. */
+  private static String advertise(ServerArguments a, InetSocketAddress bind) throws UsageException {
+    String listen = a.ownAddress("listen", DEFAULT_PORT);
+    Setting given = a.optional("advertise");
+    if (given != null) {
+      return a.show("advertise", Addresses.hostPort(given, bind.getPort()));
     }
-    return disks;
+    if (bind.getAddress().isAnyLocalAddress()) {
+      throw a.required("listen")
+          .error(
+              "the server listens on all addresses: set --advertise to the one that others should use");
+    }
+    a.show("advertise", listen);
+    return "";
   }
 }

@@ -144,7 +144,7 @@ record ClusterSettings(
               + " with "
               + disks
               + (disks == 1 ? " disk" : " disks")
-              + " each are only "
+              + " each provide only "
               + servers * disks
               + ": give more --servers, or a narrower --policy");
     }
@@ -173,7 +173,7 @@ record ClusterSettings(
           file
               + " cannot be read ("
               + e.getMessage()
-              + "): mend it, or remove the whole directory if its data is not needed",
+              + "): correct it, or remove the whole directory if its data is not needed",
           e);
     }
   }

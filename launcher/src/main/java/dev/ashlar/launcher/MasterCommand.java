@@ -3,6 +3,9 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.config.Addresses;
+import dev.ashlar.launcher.config.Setting;
 import dev.ashlar.master.leader.Timing;
 import dev.ashlar.master.placement.BalanceStrategy;
 import dev.ashlar.master.placement.PlacementSettings;
@@ -20,6 +23,8 @@ import org.apache.commons.cli.Options;
 /** master: one metadata master, in the foreground. */
 final class MasterCommand implements CliCommand {
   private static final int MAX_SNAPSHOT_ENTRIES = 1_000_000_000;
+  private static final int CLIENT_PORT = ClientConfig.DEFAULT_PORT;
+  private static final int RAFT_PORT = 7425;
 
   @Override
   public String name() {
@@ -28,7 +33,7 @@ final class MasterCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "run one metadata master of a real cluster";
+    return "run a metadata master";
   }
 
   @Override
@@ -39,8 +44,8 @@ final class MasterCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    Serves in the foreground until SIGTERM or Ctrl-C. A new cluster forms when all its masters run with the same --peers for the first time.
-    A master that lost its directory never comes back under its name: start one with a new name, an empty directory and --join, then run
+    Runs in the foreground until SIGTERM or Ctrl-C. A new cluster forms when all its masters run with the same --peers for the first time.
+    A master that lost its directory cannot rejoin under its old name: start one with a new name, an empty directory and --join, then run
     'bin/ashlar masters replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS'.
     """;
   }
@@ -50,26 +55,29 @@ final class MasterCommand implements CliCommand {
     Options options = ServerArguments.common();
     options.addOption(
         ServerArguments.option(
-            "name", "NAME", "unique in the cluster, bound to the directory for ever"));
+            "name", "NAME", "unique master name, permanently bound to its directory"));
     options.addOption(
         ServerArguments.option(
             "dir",
             "DIR",
-            "where it keeps its log and state; best a fast device with a write cache that survives power loss"));
+            "directory for the Raft log and metadata; use a fast device with power-loss protection"));
     options.addOption(
         ServerArguments.option(
-            "client", "HOST:PORT", "where clients, chunk servers and other masters reach it"));
+            "client",
+            "HOST:PORT",
+            "address for clients, chunk servers and other masters (default port 7420)"));
     options.addOption(
-        ServerArguments.option("raft", "HOST:PORT", "where the other masters' Raft reaches it"));
+        ServerArguments.option(
+            "raft", "HOST:PORT", "address for Raft traffic between masters (default port 7425)"));
     options.addOption(
         ServerArguments.option(
             "peers",
             "NAME=RAFT/CLIENT,...",
-            "all masters of the cluster with both addresses; a single one may leave it out"));
+            "all masters with both their addresses; optional for a single master"));
     options.addOption(
         ServerArguments.flag(
             "join",
-            "come into a running cluster; takes part after 'masters add' or 'masters replace'"));
+            "join a running cluster; takes effect after 'masters add' or 'masters replace'"));
     options.addOption(
         ServerArguments.option(
             "policy",
@@ -79,28 +87,32 @@ final class MasterCommand implements CliCommand {
         ServerArguments.option(
             "suspect-after",
             "TIME",
-            "silence of a chunk server before it gets no new blocks (default 10s)"));
+            "stop writing to a chunk server after this long without a heartbeat (default 10s)"));
     options.addOption(
         ServerArguments.option(
-            "down-after", "TIME", "silence before its blocks are rebuilt elsewhere (default 10m)"));
+            "down-after",
+            "TIME",
+            "rebuild a chunk server's blocks elsewhere after this long without a heartbeat (default 10m)"));
     options.addOption(
         ServerArguments.option(
             "lease-timeout",
             "TIME",
-            "silence of a client before its leases are closed (default 15s)"));
+            "close a client's leases after this long without contact (default 15s)"));
     options.addOption(
         ServerArguments.option(
-            "session-timeout", "TIME", "idle time before a client is forgotten (default 1h)"));
+            "session-timeout",
+            "TIME",
+            "expire a client session after this idle time (default 1h)"));
     options.addOption(
         ServerArguments.option(
             "report-period",
             "TIME",
-            "between full comparisons of a disk with the metadata (default 5m)"));
+            "interval between comparisons of each disk with the metadata (default 5m)"));
+    options.addOption(
+        ServerArguments.option("token-life", "TIME", "lifetime of a read token (default 1d)"));
     options.addOption(
         ServerArguments.option(
-            "token-life", "TIME", "how long a block token is good for (default 1h)"));
-    options.addOption(
-        ServerArguments.option("key-age", "TIME", "between new token keys (default 1d)"));
+            "key-age", "TIME", "interval between token key rotations (default 1d)"));
     options.addOption(
         ServerArguments.option(
             "balance",
@@ -115,12 +127,10 @@ final class MasterCommand implements CliCommand {
         ServerArguments.option(
             "rebuild-rate",
             "SIZE",
-            "most bytes per second that rebuilds write to one chunk server (default no limit)"));
+            "limit on rebuild writes per chunk server in bytes per second (default: no limit)"));
     options.addOption(
         ServerArguments.option(
-            "repack-every",
-            "TIME",
-            "between looks for packs of small files that became sparse (default 1m)"));
+            "repack-every", "TIME", "interval between background compaction runs (default 1m)"));
     options.addOption(
         ServerArguments.option(
             "election-min", "TIME", "shortest election timeout (default 800ms)"));
@@ -132,15 +142,15 @@ final class MasterCommand implements CliCommand {
             "snapshot-entries", "N", "log entries between snapshots (default 500000)"));
     options.addOption(
         ServerArguments.option(
-            "map-size", "SIZE", "largest size of the metadata store (default 1t)"));
+            "map-size", "SIZE", "maximum size of the metadata store (default 1t)"));
     options.addOption(
         ServerArguments.flag(
             "no-read-lease",
-            "every read goes through the log: for machines that are suspended or moved live"));
+            "confirm every read through the log; for machines that may be suspended or live-migrated"));
     options.addOption(
         ServerArguments.flag(
             "accept-torn-end",
-            "after a power cut that stopped too many masters: start with a log whose very end is unreadable"));
+            "start although the end of the log is unreadable; only if a power failure left no majority"));
     return options;
   }
 
@@ -175,20 +185,24 @@ final class MasterCommand implements CliCommand {
   static Duration repackEvery(ServerArguments a) throws UsageException {
     Duration every = a.duration("repack-every", Duration.ofMinutes(1));
     if (every.compareTo(Duration.ofSeconds(1)) < 0) {
-      throw new UsageException("--repack-every must be 1s or longer");
+      throw a.required("repack-every").error("must be 1s or longer");
     }
     return every;
   }
 
   static MasterConfig config(ServerArguments a) throws UsageException {
-    String name = a.need("name");
-    Path dir = Path.of(a.need("dir")).toAbsolutePath().normalize();
-    String client = ServerArguments.hostPort("client", a.need("client"));
-    String raft = ServerArguments.hostPort("raft", a.need("raft"));
-    ServerArguments.address("client", client);
-    ServerArguments.address("raft", raft);
+    String name = a.required("name").text();
+    Path dir = a.directory("dir");
+    String client = a.ownAddress("client", CLIENT_PORT);
+    String raft = a.ownAddress("raft", RAFT_PORT);
     try {
-      String policy = Policy.parse(a.text("policy", MasterConfig.DEFAULT_POLICY)).toString();
+      String policy =
+          a.value(
+                  "policy",
+                  Policy.parse(MasterConfig.DEFAULT_POLICY),
+                  Policy::parse,
+                  Policy::toString)
+              .toString();
       return new MasterConfig(
           name,
           dir,
@@ -201,27 +215,33 @@ final class MasterCommand implements CliCommand {
           raftSettings(a),
           placement(a));
     } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()), e);
+      throw a.invalid(e);
     }
   }
 
   private static List<Peer> peers(ServerArguments a, String name, String raft, String client)
       throws UsageException {
     List<Peer> peers = new ArrayList<>();
-    for (String text : a.all("peers")) {
+    for (Setting item : a.list("peers")) {
+      String text = item.text();
       int equals = text.indexOf('=');
       int slash = text.indexOf('/');
       if (equals < 1 || slash < equals) {
         throw new UsageException(
-            "--peers must be a list of NAME=RAFT-ADDRESS/CLIENT-ADDRESS, as in m1=10.0.0.1:7425/10.0.0.1:7420, but has '"
+            item.where()
+                + " must be a list of NAME=RAFT-ADDRESS/CLIENT-ADDRESS, as in m1=10.0.0.1:7425/10.0.0.1:7420, but has '"
                 + text
                 + "'");
       }
-      peers.add(
+      Peer peer =
           new Peer(
               text.substring(0, equals),
-              ServerArguments.hostPort("peers", text.substring(equals + 1, slash)),
-              ServerArguments.hostPort("peers", text.substring(slash + 1))));
+              Addresses.hostPort(item.part(text.substring(equals + 1, slash)), RAFT_PORT),
+              Addresses.hostPort(item.part(text.substring(slash + 1)), CLIENT_PORT));
+      if (peers.stream().anyMatch(p -> p.name().equals(peer.name()))) {
+        throw item.error("the name '" + peer.name() + "' is listed twice");
+      }
+      peers.add(peer);
     }
     if (peers.isEmpty()) {
       if (a.on("join")) {
@@ -232,11 +252,16 @@ final class MasterCommand implements CliCommand {
     }
     if (!a.on("join") && peers.stream().noneMatch(p -> p.name().equals(name))) {
       throw new UsageException(
-          "--peers lists all masters of the cluster, but '" + name + "' is not among them");
+          a.list("peers").getFirst().where()
+              + " must list all masters of the cluster, but '"
+              + name
+              + "' is not among them");
     }
-    if (peers.stream().map(Peer::name).distinct().count() < peers.size()) {
-      throw new UsageException("--peers has a name twice");
-    }
+    a.show(
+        "peers",
+        peers.stream()
+            .map(p -> p.name() + "=" + p.raftAddress() + "/" + p.clientAddress())
+            .toList());
     return peers;
   }
 

@@ -1,46 +1,51 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.launcher.config.Addresses;
+import dev.ashlar.launcher.config.ConfigFile;
+import dev.ashlar.launcher.config.LiteralDirectories;
+import dev.ashlar.launcher.config.PathSyntax;
+import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.launcher.config.ValueSyntax;
 import java.io.IOException;
-import java.io.Reader;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Properties;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Settings of a server: flags, else the properties file that --config names, whose keys are the
- * flags' names.
+ * Settings of a server: flags, else the file that --config names, whose keys are the flags' names.
+ * Remembers the effective value of everything that is read, for --check-config.
  */
 final class ServerArguments {
   static final String CONFIG = "config";
+  static final String CHECK_CONFIG = "check-config";
   static final String PID_FILE = "pid-file";
   static final String LOG = "log";
-  private static final int MAX_PORT = 65535;
 
   private final Invocation in;
-  private final Properties file;
-  private final String source;
+  private final ConfigFile file;
+  private final PathSyntax paths;
+  private final Map<String, List<String>> effective = new LinkedHashMap<>();
 
-  private ServerArguments(Invocation in, Properties file, String source) {
+  private ServerArguments(Invocation in, ConfigFile file) {
     this.in = in;
     this.file = file;
-    this.source = source;
+    paths = new PathSyntax(in.terminal()::variable);
   }
 
   /** Options that every server has. */
@@ -50,11 +55,11 @@ final class ServerArguments {
             option(
                 CONFIG,
                 "FILE",
-                "properties file with the same settings, by the names of these flags; flags win"))
-        .addOption(option(PID_FILE, "FILE", "where to write the process number while it serves"))
+                "file of KEY=VALUE lines, with these flags as keys; flags override it"))
+        .addOption(flag(CHECK_CONFIG, "print the effective settings and exit without starting"))
+        .addOption(option(PID_FILE, "FILE", "write the process id to this file"))
         .addOption(
-            option(
-                LOG, "FILE", "log file, set aside as FILE.1 at 8 MiB (default: standard error)"));
+            option(LOG, "FILE", "log file, rotated to FILE.1 at 8 MiB (default: standard error)"));
   }
 
   static Option option(String name, String argument, String description) {
@@ -66,139 +71,208 @@ final class ServerArguments {
   }
 
   /**
-   * @param known all options of the command: no other key may stand in the file
+   * @param known all options of the command: the file may have no other key
    */
   static ServerArguments of(Invocation in, Options known) throws UsageException, IOException {
     in.operands(0, 0, "no operand, only flags");
-    Properties p = new Properties();
     String config = in.text(CONFIG);
-    if (config == null) {
-      return new ServerArguments(in, p, "");
-    }
-    try (Reader reader = Files.newBufferedReader(Path.of(config))) {
-      p.load(reader);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException(config + " is not a properties file: " + e.getMessage(), e);
-    }
     Set<String> keys =
         known.getOptions().stream()
             .map(Option::getLongOpt)
-            .filter(k -> !k.equals(CONFIG))
+            .filter(k -> !k.equals(CONFIG) && !k.equals(CHECK_CONFIG))
             .collect(Collectors.toCollection(TreeSet::new));
-    for (String key : p.stringPropertyNames()) {
-      if (!keys.contains(key)) {
-        throw new UsageException(
-            config + " has the unknown key '" + key + "': the keys are " + String.join(", ", keys));
+    return new ServerArguments(
+        in, config == null ? ConfigFile.NONE : ConfigFile.read(Path.of(config), keys));
+  }
+
+  /** The lines that are in force for a key: none if a flag overrides them. */
+  private List<ConfigFile.Entry> lines(String key) {
+    return in.has(key) ? List.of() : file.entries(key);
+  }
+
+  private List<Setting> items(String key, boolean list) throws UsageException {
+    List<Setting> items = new ArrayList<>();
+    String[] flags = in.line().getOptionValues(key);
+    for (String flag : flags == null ? new String[0] : flags) {
+      if (list || !flag.isBlank()) {
+        items.add(new Setting("--" + key, list ? flag : flag.strip(), Setting.Source.FLAG));
       }
     }
-    return new ServerArguments(in, p, config);
-  }
-
-  @Nullable String text(String key) {
-    String flag = in.text(key);
-    String value = flag != null ? flag : file.getProperty(key);
-    return value == null || value.isBlank() ? null : value.strip();
-  }
-
-  String text(String key, String otherwise) {
-    String value = text(key);
-    return value == null ? otherwise : value;
-  }
-
-  String need(String key) throws UsageException {
-    String value = text(key);
-    if (value == null) {
-      throw new UsageException(
-          "--"
-              + key
-              + " is missing"
-              + (source.isEmpty() ? "" : ", and " + source + " does not have it either"));
+    for (ConfigFile.Entry line : lines(key)) {
+      items.addAll(ValueSyntax.parse(line, list, in.terminal()::variable));
     }
+    return items;
+  }
+
+  /** A single value, null if it is not set or empty. */
+  @Nullable Setting optional(String key) throws UsageException {
+    List<Setting> items = items(key, false);
+    if (items.isEmpty()) {
+      return null;
+    }
+    Setting first = items.getFirst();
+    for (Setting other : items) {
+      if (!other.text().equals(first.text())) {
+        throw other.error(
+            "'"
+                + other.text()
+                + "' conflicts with "
+                + first.where()
+                + "="
+                + first.text()
+                + ": remove one of the lines");
+      }
+    }
+    show(key, first.text());
+    return first;
+  }
+
+  Setting required(String key) throws UsageException {
+    Setting setting = optional(key);
+    if (setting != null) {
+      return setting;
+    }
+    if (!lines(key).isEmpty()) {
+      throw new UsageException(lines(key).getLast().where() + " needs a value");
+    }
+    throw new UsageException(
+        "--"
+            + key
+            + " is missing"
+            + (file.name().isEmpty() ? "" : ", and " + file.name() + " does not set it either"));
+  }
+
+  /** The items of all lines for a key, separated by commas or spaces. */
+  List<Setting> list(String key) throws UsageException {
+    List<Setting> all = new ArrayList<>();
+    for (Setting item : items(key, true)) {
+      for (String part : item.text().replaceAll("\\h*([=/:])\\h*", "$1").split("[,\\s\\h]", -1)) {
+        if (!part.isEmpty()) {
+          all.add(item.part(part));
+        }
+      }
+    }
+    return all;
+  }
+
+  /**
+   * @param parser reports bad input with an IllegalArgumentException
+   */
+  <T> T value(String key, T otherwise, Function<String, T> parser, Function<T, String> printer)
+      throws UsageException {
+    Setting setting = optional(key);
+    T value = setting == null ? otherwise : setting.parse(parser);
+    show(key, printer.apply(value));
     return value;
   }
 
-  /** Values of a flag that may stand several times; in the file they are separated by commas. */
-  List<String> all(String key) {
-    String[] flags = in.line().getOptionValues(key);
-    List<String> values = new ArrayList<>();
-    for (String each : flags != null ? flags : new String[] {file.getProperty(key, "")}) {
-      Arrays.stream(each.split(",", -1))
-          .map(String::strip)
-          .filter(s -> !s.isEmpty())
-          .forEach(values::add);
-    }
-    return values;
+  String text(String key, String otherwise) throws UsageException {
+    return value(key, otherwise, text -> text, text -> text);
   }
 
-  /** As {@link #all}, but each flag is one value, which may have commas: a path. */
-  List<String> each(String key) {
-    String[] flags = in.line().getOptionValues(key);
-    return flags == null ? all(key) : List.of(flags);
-  }
-
-  /** A flag without a value; in the file {@code true} or {@code false}. */
+  /** A flag without a value; in the file true, yes, on or 1, or their opposites. */
   boolean on(String key) throws UsageException {
-    String value = file.getProperty(key, "false").strip();
-    if (!value.equals("true") && !value.equals("false")) {
-      throw new UsageException(
-          key + " in " + source + " must be true or false, but is '" + value + "'");
+    if (!lines(key).isEmpty() && optional(key) == null) {
+      throw new UsageException(lines(key).getLast().where() + " must be true or false");
     }
-    return in.has(key) || value.equals("true");
+    return value(key, in.has(key), ServerArguments::parseBoolean, String::valueOf);
+  }
+
+  private static boolean parseBoolean(String text) {
+    return switch (text.toLowerCase(Locale.ROOT)) {
+      case "true", "yes", "y", "on", "1" -> true;
+      case "false", "no", "n", "off", "0" -> false;
+      default -> throw new IllegalArgumentException("must be true or false, but is '" + text + "'");
+    };
   }
 
   int integer(String key, int otherwise, int least, int most) throws UsageException {
-    String text = text(key);
-    return text == null ? otherwise : Invocation.integer("--" + key, text, least, most);
+    Setting setting = optional(key);
+    int value =
+        setting == null
+            ? otherwise
+            : Invocation.integer(setting.where(), setting.text(), least, most);
+    show(key, Integer.toString(value));
+    return value;
   }
 
   Duration duration(String key, Duration otherwise) throws UsageException {
-    String text = text(key);
-    try {
-      return text == null ? otherwise : Durations.parse(text);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--" + key + ": " + e.getMessage(), e);
-    }
+    return value(key, otherwise, Durations::parse, Durations::exact);
   }
 
   long size(String key, long otherwise) throws UsageException {
-    String text = text(key);
-    return text == null ? otherwise : size(key, text);
+    return value(key, otherwise, Sizes::parse, Sizes::exact);
   }
 
-  static long size(String key, String text) throws UsageException {
-    try {
-      return Sizes.parse(text);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--" + key + ": " + e.getMessage(), e);
-    }
+  /** A required HOST:PORT whose host can be resolved. */
+  String ownAddress(String key, int defaultPort) throws UsageException {
+    Setting setting = required(key);
+    Addresses.resolve(setting, defaultPort);
+    return show(key, Addresses.hostPort(setting, defaultPort));
   }
 
-  /** Reads host:port and looks the host up. */
-  static InetSocketAddress address(String key, String text) throws UsageException {
-    hostPort(key, text);
-    int colon = text.lastIndexOf(':');
-    try {
-      return new InetSocketAddress(
-          InetAddress.getByName(text.substring(0, colon)),
-          Integer.parseInt(text.substring(colon + 1)));
-    } catch (UnknownHostException e) {
-      throw new UsageException("--" + key + ": the host name in '" + text + "' is unknown", e);
-    }
+  @Nullable Path path(String key) throws UsageException {
+    Setting setting = optional(key);
+    return setting == null ? null : Path.of(show(key, paths.path(setting).toString()));
   }
 
-  /** Checks the form host:port. */
-  static String hostPort(String key, String text) throws UsageException {
-    int colon = text.lastIndexOf(':');
+  /** A master's required data directory. */
+  Path directory(String key) throws UsageException {
+    LiteralDirectories existing = LiteralDirectories.ofMaster(lines(key));
+    Path directory;
     try {
-      int port = Integer.parseInt(text.substring(colon + 1));
-      if (colon > 0 && port >= 0 && port <= MAX_PORT) {
-        return text;
-      }
-    } catch (NumberFormatException e) {
-      throw new UsageException(
-          "--" + key + " must be HOST:PORT, as in 10.0.0.1:7420, but is '" + text + "'", e);
+      directory = paths.path(required(key));
+    } catch (UsageException e) {
+      throw existing.explain(e);
     }
-    throw new UsageException(
-        "--" + key + " must be HOST:PORT, as in 10.0.0.1:7420, but is '" + text + "'");
+    existing.requireAmong(List.of(directory));
+    show(key, directory.toString());
+    return directory;
+  }
+
+  List<DiskDir> disks(String key) throws UsageException {
+    LiteralDirectories existing = LiteralDirectories.ofDisks(lines(key));
+    List<DiskDir> disks;
+    try {
+      disks = paths.disks(items(key, true));
+    } catch (UsageException e) {
+      throw existing.explain(e);
+    }
+    existing.requireAmong(disks.stream().map(DiskDir::path).toList());
+    show(key, disks.stream().map(ServerArguments::describe).toList());
+    return disks;
+  }
+
+  private static String describe(DiskDir disk) {
+    String path = disk.path().toString();
+    return disk.capacityBytes() == 0 && !path.contains("=")
+        ? path
+        : path + "=" + Sizes.exact(disk.capacityBytes());
+  }
+
+  /** An error about settings that do not fit together. */
+  UsageException invalid(IllegalArgumentException cause) {
+    return new UsageException(
+        (file.name().isEmpty() ? "" : file.name() + ": ") + cause.getMessage(), cause);
+  }
+
+  /** Records the effective value of a key, and returns it. */
+  String show(String key, String value) {
+    show(key, List.of(value));
+    return value;
+  }
+
+  void show(String key, List<String> values) {
+    effective.put(key, values);
+  }
+
+  boolean checkOnly() {
+    return in.has(CHECK_CONFIG);
+  }
+
+  /** Prints everything read so far, as a configuration file. */
+  void printEffective() {
+    effective.forEach((key, values) ->
+        values.forEach(v -> in.terminal().out().println(key + "=" + ValueSyntax.quote(v))));
   }
 }

@@ -56,7 +56,7 @@ record ServerSettings(SortedMap<String, String> values) {
           case null -> throw new IllegalArgumentException("there is no setting '" + flag + "'");
         };
     if (!positive) {
-      throw new IllegalArgumentException(flag + " must be more than nothing");
+      throw new IllegalArgumentException(flag + " must be greater than zero");
     }
   }
 
@@ -66,22 +66,22 @@ record ServerSettings(SortedMap<String, String> values) {
             ServerArguments.option(
                 CAPACITY,
                 "SIZE",
-                "most that each disk holds (default: all that its file system has)"))
+                "capacity limit of each disk (default: the size of its file system)"))
         .addOption(
             ServerArguments.option(
                 "scrub-period",
                 "TIME",
-                "every block is re-read and checked within this (default 14d)"))
+                "verify every block and its parity within this period (default 14d)"))
         .addOption(
             ServerArguments.option(
                 "scrub-rate",
                 "SIZE",
-                "most bytes per second that the scrub of one disk reads (default 64m)"))
+                "scrub read limit per disk in bytes per second (default 64m)"))
         .addOption(
             ServerArguments.option(
                 "rebuild-rate",
                 "SIZE",
-                "most bytes per second of all rebuilds of one server (default 1g)"));
+                "rebuild limit per server in bytes per second (default 1g)"));
   }
 
   static ServerSettings of(Invocation in) throws UsageException {

@@ -3,6 +3,7 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.UsageException;
 import java.io.IOException;
 import java.net.BindException;
 import java.nio.file.Path;
@@ -29,15 +30,20 @@ final class Serving {
 
   /** Sets up log and pid file as the arguments say, and serves. */
   static int serve(ServerArguments arguments, String what, Start start)
-      throws IOException, InterruptedException {
-    String log = arguments.text(ServerArguments.LOG);
+      throws UsageException, IOException, InterruptedException {
+    Path log = arguments.path(ServerArguments.LOG);
+    Path pid = arguments.path(ServerArguments.PID_FILE);
+    if (arguments.checkOnly()) {
+      arguments.printEffective();
+      return ExitCode.GOOD;
+    }
     if (log == null) {
       Logs.toStandardError();
     } else {
-      Logs.toFile(Path.of(log), LOG_BYTES);
+      Logs.toFile(log, LOG_BYTES);
     }
-    String pid = arguments.text(ServerArguments.PID_FILE);
-    return serve(what, pid == null ? null : new PidFile(Path.of(pid)), start);
+
+    return serve(what, pid == null ? null : new PidFile(pid), start);
   }
 
   private static int serve(String what, @Nullable PidFile pid, Start start)

@@ -1,0 +1,104 @@
+package dev.ashlar.launcher.config;
+
+import dev.ashlar.chunkserver.store.DiskHome;
+import dev.ashlar.cli.UsageException;
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.function.Predicate;
+
+/**
+ * Data in directories that a plain properties parser makes of a line, such as {@code /d/a # ssd}.
+ * Earlier versions created those; reading the line as meant must not abandon them.
+ */
+public final class LiteralDirectories {
+  /** Each with the line that it comes from. */
+  private final Map<Path, String> found = new LinkedHashMap<>();
+
+  private LiteralDirectories() {}
+
+  /** For a chunk server's {@code disk} lines. */
+  public static LiteralDirectories ofDisks(List<ConfigFile.Entry> entries) {
+    LiteralDirectories all = new LiteralDirectories();
+    for (ConfigFile.Entry entry : entries) {
+      for (String item : asProperty(entry).split(",", -1)) {
+        all.look(entry, item.strip().replaceFirst("=[^=]*$", ""), DiskHome::exists);
+      }
+    }
+    return all;
+  }
+
+  /** For a master's {@code dir} lines. */
+  public static LiteralDirectories ofMaster(List<ConfigFile.Entry> entries) {
+    LiteralDirectories all = new LiteralDirectories();
+    entries.forEach(entry -> all.look(entry, asProperty(entry).strip(), Files::isDirectory));
+    return all;
+  }
+
+  private static String asProperty(ConfigFile.Entry entry) {
+    Properties properties = new Properties();
+    try {
+      properties.load(new StringReader("key=" + entry.value().replace("\n", "")));
+    } catch (IOException | IllegalArgumentException e) {
+      return ""; // no server ever started with this line
+    }
+    return properties.getProperty("key", "");
+  }
+
+  private void look(ConfigFile.Entry entry, String name, Predicate<Path> holdsData) {
+    Path path;
+    try {
+      path = Path.of(name).toAbsolutePath().normalize();
+    } catch (InvalidPathException e) {
+      return;
+    }
+    if (!name.isEmpty() && holdsData.test(path)) {
+      found.put(path, entry.where());
+    }
+  }
+
+  /** Fails if one of the directories is not among those that the server is going to use. */
+  public void requireAmong(List<Path> used) throws UsageException {
+    for (Map.Entry<Path, String> literal : found.entrySet()) {
+      if (used.stream().noneMatch(path -> isSame(path, literal.getKey()))) {
+        throw new UsageException(
+            literal.getValue()
+                + ": data exists under the literal name "
+                + ValueSyntax.quote(literal.getKey().toString())
+                + ", but this line now means another directory. Move the data there, or keep it by writing that name in single quotes");
+      }
+    }
+  }
+
+  /** Adds the directories of the faulty line to an error, since correcting the line hides them. */
+  public UsageException explain(UsageException error) {
+    String message = String.valueOf(error.getMessage());
+    List<String> names =
+        found.entrySet().stream()
+            .filter(e -> message.startsWith(e.getValue()))
+            .map(e -> ValueSyntax.quote(e.getKey().toString()))
+            .toList();
+    return names.isEmpty()
+        ? error
+        : new UsageException(
+            message
+                + ". This line already has data under the literal name "
+                + String.join(" and ", names)
+                + ": keep it listed, or move it",
+            error);
+  }
+
+  private static boolean isSame(Path a, Path b) {
+    try {
+      return Files.isSameFile(a, b);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,155 @@
+package dev.ashlar.launcher.config;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.UsageException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Turns path settings into paths. A shell idiom is expanded or refused, never taken for a name. */
+public final class PathSyntax {
+  private static final int MAX_DISKS = 1024;
+  private static final long MIN_CAPACITY = 1 << 20;
+  private static final Pattern RANGE = Pattern.compile("\\{(\\d{1,6})\\.{2,3}(\\d{1,6})}");
+  private static final Pattern SEVERAL = Pattern.compile("[,;]\\h*[/~]");
+  private static final Pattern SEVERAL_IN_FILE = Pattern.compile("[,;:\\h][/~]");
+  private static final Pattern PLACEHOLDER = Pattern.compile("[*?{}\\[\\]<>|]|%\\w");
+  private static final Pattern STRAY_SIZE =
+      Pattern.compile("(?i)(^|[\\h:,])\\(?\\d[\\d.]*\\h*[kmgtp]i?b?\\)?$");
+
+  private final Function<String, @Nullable String> environment;
+
+  public PathSyntax(Function<String, @Nullable String> environment) {
+    this.environment = environment;
+  }
+
+  /** One absolute path. Relative ones start at the working directory. */
+  public Path path(Setting setting) throws UsageException {
+    String text = setting.text();
+    if (text.isEmpty()) {
+      throw setting.error("the path is empty");
+    }
+    if (setting.source() == Setting.Source.FILE) {
+      if (SEVERAL_IN_FILE.matcher(text).find()) {
+        throw setting.error(
+            "'"
+                + text
+                + "' looks like several paths: write one per line, or "
+                + ValueSyntax.QUOTE_IT);
+      }
+      if (PLACEHOLDER.matcher(text).find()) {
+        throw setting.error(
+            "patterns and placeholders as in '"
+                + text
+                + "' are not expanded: write the path out, or "
+                + ValueSyntax.QUOTE_IT);
+      }
+    }
+    String expanded = isLiteral(setting) ? text : expandStart(setting);
+    return setting.parse(_ -> Path.of(expanded)).toAbsolutePath().normalize();
+  }
+
+  /** A flag that names something that exists keeps its meaning. */
+  private static boolean isLiteral(Setting setting) throws UsageException {
+    return setting.source() == Setting.Source.LITERAL
+        || setting.source() == Setting.Source.FLAG && Files.exists(setting.parse(Path::of));
+  }
+
+  private String expandStart(Setting setting) throws UsageException {
+    String text = setting.text().replaceFirst("^~(?=/|$)", "\\${HOME}");
+    if (text.startsWith("~")) {
+      throw setting.error("~USER is not expanded in '" + text + "': write the full path");
+    }
+    Matcher variable = ValueSyntax.VARIABLE.matcher(text);
+    return variable.lookingAt()
+        ? ValueSyntax.lookUp(setting, variable, environment) + text.substring(variable.end())
+        : text;
+  }
+
+  /** Reads items of the form DIR or DIR=SIZE, where DIR may hold ranges such as {1...4}. */
+  public List<DiskDir> disks(List<Setting> items) throws UsageException {
+    for (int i = 1; i < items.size(); i++) {
+      requireSeparate(items.get(i - 1), items.get(i));
+    }
+    List<DiskDir> disks = new ArrayList<>();
+    for (Setting item : items) {
+      String text = item.text();
+      if (item.source() == Setting.Source.FLAG && SEVERAL.matcher(text).find()) {
+        throw item.error("give the flag once for each disk, not '" + text + "'");
+      }
+      int equals = text.lastIndexOf('=');
+      long capacity = equals < 0 ? 0 : capacity(item.part(text.substring(equals + 1)));
+      Setting dir =
+          new Setting(item.where(), equals < 0 ? text : text.substring(0, equals), item.source());
+      add(isLiteral(dir) ? dir : dir.part(dir.text()), capacity, disks);
+    }
+    return disks;
+  }
+
+  /** Catches a comma that was not meant as a separator. */
+  private static void requireSeparate(Setting before, Setting item) throws UsageException {
+    if (item.source() != Setting.Source.FILE || !before.where().equals(item.where())) {
+      return;
+    }
+    String both = before.text() + "," + item.text();
+    if (both.matches(".*=\\h*\\d+,\\d.*")) {
+      throw item.error("the size in '" + both + "' has a comma: write 1.5g or 1500m");
+    }
+    if (before.text().matches("[/~].*") && !item.text().matches("[/~.].*")) {
+      throw item.error(
+          "'"
+              + both
+              + "' is ambiguous: write one disk per line as DIR or DIR=SIZE, or "
+              + ValueSyntax.QUOTE_IT);
+    }
+  }
+
+  private static long capacity(Setting size) throws UsageException {
+    long bytes = size.parse(Sizes::parse);
+    if (bytes > 0 && bytes < MIN_CAPACITY) {
+      throw size.error("a disk of " + bytes + " bytes is too small: give a unit, as in 500g");
+    }
+    return bytes;
+  }
+
+  private void add(Setting dir, long capacity, List<DiskDir> disks) throws UsageException {
+    Matcher range = RANGE.matcher(dir.text());
+    if (!isLiteral(dir) && range.find()) {
+      int first = Integer.parseInt(range.group(1));
+      int last = Integer.parseInt(range.group(2));
+      if (first > last) {
+        throw dir.error("the range " + range.group() + " runs backwards");
+      }
+      String format = "%0" + range.group(1).length() + "d";
+      for (int n = first; n <= last; n++) {
+        add(
+            dir.part(RANGE.matcher(dir.text()).replaceFirst(String.format(Locale.ROOT, format, n))),
+            capacity,
+            disks);
+      }
+      return;
+    }
+    if (dir.source() == Setting.Source.FILE && STRAY_SIZE.matcher(dir.text()).find()) {
+      throw dir.error(
+          "'"
+              + dir.text()
+              + "' seems to end in a size: write DIR=SIZE, or "
+              + ValueSyntax.QUOTE_IT);
+    }
+    Path path = path(dir);
+    if (disks.stream().anyMatch(d -> d.path().equals(path))) {
+      throw dir.error(path + " is listed twice");
+    }
+    if (disks.size() == MAX_DISKS) {
+      throw dir.error("a server can have at most " + MAX_DISKS + " disks");
+    }
+    disks.add(new DiskDir(path, capacity));
+  }
+}

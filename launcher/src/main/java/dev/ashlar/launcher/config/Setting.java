@@ -1,0 +1,38 @@
+package dev.ashlar.launcher.config;
+
+import dev.ashlar.cli.UsageException;
+import java.util.function.Function;
+
+/**
+ * One value, or one item of a list.
+ *
+ * @param where names it in errors: a flag, or file, line and key
+ */
+public record Setting(String where, String text, Source source) {
+  /** How much interpretation the text still needs. */
+  public enum Source {
+    /** A shell has usually dealt with it. */
+    FLAG,
+    FILE,
+    /** In single quotes in a file: taken exactly as written. */
+    LITERAL
+  }
+
+  public UsageException error(String cause) {
+    return new UsageException(where + ": " + cause);
+  }
+
+  /** A part of this value, for errors about the same place. */
+  public Setting part(String part) {
+    return new Setting(where, part.strip(), source);
+  }
+
+  /** Applies a parser that reports bad input with an IllegalArgumentException. */
+  public <T> T parse(Function<String, T> parser) throws UsageException {
+    try {
+      return parser.apply(text);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(where + ": " + e.getMessage(), e);
+    }
+  }
+}
