@@ -22,7 +22,16 @@ public final class Main {
 
   /** Runs the command that the arguments name. */
   public static void main(String[] arguments) {
-    System.exit(run(arguments));
+    if (arguments.length > 0 && List.of("master", "chunk-server").contains(arguments[0])) {
+      ShutdownHook.install();
+    }
+    int code;
+    try {
+      code = run(arguments);
+    } finally {
+      ShutdownHook.uninstall();
+    }
+    System.exit(code);
   }
 
   /** Sets up Netty, logging and the standard streams of this process. */

@@ -57,6 +57,8 @@ final class Serving {
                 + ", according to "
                 + pid.file());
       }
+      // Start-up is crash-safe and may take minutes, so a stop does not wait for it.
+      ShutdownHook.onStop(pid::release);
       pid.claim();
     }
     AutoCloseable server;
@@ -90,26 +92,14 @@ final class Serving {
    * thread is interrupted.
    */
   static void untilStopped(Stop stop) throws InterruptedException {
-    Runtime.getRuntime()
-        .addShutdownHook(
-            Thread.ofPlatform()
-                .name("stop")
-                .unstarted(() -> {
-                  int code = ExitCode.GOOD;
-                  try {
-                    stop.run();
-                  } catch (Exception e) {
-                    LOG.error("Shutdown failed", e);
-                    code = ExitCode.FAILED;
-                  }
-                  Runtime.getRuntime().halt(code);
-                }));
+    ShutdownHook.onStop(stop);
+    ShutdownHook.install();
     new CountDownLatch(1).await(); // nobody counts down: the hook ends the process
   }
 
   /** Ends the process if a start that went on in the background failed in the end. */
   static void endIfFailed(String what, @Nullable Throwable failure) {
-    if (failure != null) {
+    if (failure != null && !ShutdownHook.running()) {
       LOG.error("{} cannot start", what, failure);
       System.err.println("ashlar: " + Program.explain(failure));
       System.err.flush();

@@ -124,7 +124,7 @@ class ConfigFileTest {
                 + dir
                 + "/p|peers=a = h1 / h1|peers=b=h2:1/h2:2|join=True|no-read-lease=yes");
     assertTrue(
-        effective.contains("peers=a=h1:7425/h1:7420|peers=b=h2:1/h2:2|join=true"), effective);
+        effective.contains("join=true|peers=a=h1:7425/h1:7420|peers=b=h2:1/h2:2"), effective);
     assertTrue(effective.contains("no-read-lease=true"), effective);
     assertArrayEquals(new String[] {"test.conf"}, dir.toFile().list());
   }

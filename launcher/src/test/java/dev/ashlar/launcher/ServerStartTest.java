@@ -1,0 +1,75 @@
+package dev.ashlar.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.chunkserver.store.DiskOptions;
+import dev.ashlar.chunkserver.store.DiskStore;
+import dev.ashlar.testing.JavaProcess;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Exit codes and messages of a server process that does not get as far as serving. */
+@Timeout(120)
+class ServerStartTest {
+  @TempDir Path dir;
+
+  @Test
+  void sigtermWhileADiskIsOpeningExitsWithZero() throws Exception {
+    Path identity = Files.createDirectory(dir.resolve("disk")).resolve("disk.identity");
+    assertEquals(0, new ProcessBuilder("mkfifo", identity.toString()).start().waitFor());
+    Process server = start();
+    // Opening the pipe returns once the server reads it, which then blocks until it is closed.
+    try (OutputStream _ =
+        assertTimeoutPreemptively(Duration.ofSeconds(90), () -> Files.newOutputStream(identity))) {
+      server.destroy();
+      assertEquals(0, server.waitFor());
+      assertFalse(Files.exists(dir.resolve("pid")));
+    } finally {
+      server.destroyForcibly();
+    }
+  }
+
+  @Test
+  void unusableLibraryDirectoryLeavesTheIndexAlone() throws Exception {
+    DiskStore.open(dir.resolve("disk"), DiskOptions.DEFAULTS).close();
+    Process server = start("-Dlmdbjava.extract.dir=" + dir.resolve("missing"));
+    try {
+      assertEquals(1, server.waitFor());
+    } finally {
+      server.destroyForcibly();
+    }
+    String output = Files.readString(dir.resolve("output"));
+    assertTrue(
+        output.contains("Cannot load the LMDB library from " + dir.resolve("missing")), output);
+    assertFalse(output.contains("empty the directory"), output);
+    assertEquals("synced", Files.readString(dir.resolve("disk/index/boot")));
+  }
+
+  private Process start(String... jvmFlags) throws IOException {
+    List<String> command = JavaProcess.command(Main.class.getName(), jvmFlags);
+    command.addAll(
+        List.of(
+            "chunk-server",
+            "--name=s",
+            "--listen=127.0.0.1:0",
+            "--masters=127.0.0.1:0",
+            "--disk",
+            dir.resolve("disk").toString(),
+            "--pid-file",
+            dir.resolve("pid").toString()));
+    return new ProcessBuilder(command)
+        .redirectErrorStream(true)
+        .redirectOutput(dir.resolve("output").toFile())
+        .start();
+  }
+}
