@@ -279,8 +279,8 @@ final class TaskRunner {
 
   private void tell(List<Long> ids, Ended ended) {
     for (long id : ids) {
-      outbox.ended(new TaskResult(id, ended.outcome(), ended.bytes()));
       synchronized (this) {
+        outbox.ended(new TaskResult(id, ended.outcome(), ended.bytes()));
         known.remove(id);
       }
     }
