@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.channels.Channels;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -97,11 +98,11 @@ class ConfigFileTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE", "ISO-8859-1"})
-  void readsOtherEncodings(String encoding) throws IOException {
+  void readsOtherEncodings(Charset encoding) throws IOException {
     String text = ("# Büro|" + SERVER).replace("|", "\r\n");
     String clean = check(0, "chunk-server", SERVER);
     assertEquals(clean, check(0, "chunk-server", text.getBytes(encoding)));
-    if (encoding.startsWith("UTF")) {
+    if (encoding.name().startsWith("UTF")) {
       assertEquals(clean, check(0, "chunk-server", ("\uFEFF" + text).getBytes(encoding)));
     } else {
       assertTrue(

@@ -86,13 +86,13 @@ final class BlockOutput implements AutoCloseable {
       throw new AshlarException(
           ErrorCode.CORRUPT,
           plan.task().block()
-              + " rebuilt from proven sources "
+              + " rebuilt from verified sources "
               + verb
               + " different from what was committed (root "
               + Integer.toHexString(root)
               + ", not "
               + Integer.toHexString(plan.root())
-              + "); it is not kept");
+              + "); it was discarded");
     }
   }
 

@@ -61,7 +61,7 @@ final class RangeRead implements AutoCloseable {
           plan.source(s.index())
               + ": "
               + bytes.readableBytes()
-              + " bytes came instead of "
+              + " bytes were received instead of "
               + expected);
     }
     ByteBuffer view = bytes.nioBuffer();

@@ -137,7 +137,7 @@ public final class DiskScrub {
         + state.doneBytes()
         + " of "
         + store.report().usedBytes()
-        + " bytes are checked";
+        + " bytes verified";
   }
 
   /** What a person should know: that damage is being searched for, or the alarm; or empty. */
@@ -145,11 +145,11 @@ public final class DiskScrub {
     Search s = state.search();
     return s == null || s.requested()
         ? overdue()
-        : "damage was found, the whole disk is re-read: "
+        : "damage was found, verifying the whole disk: "
             + s.doneBytes()
             + " of "
             + store.report().usedBytes()
-            + " bytes are checked";
+            + " bytes verified";
   }
 
   /**
@@ -163,7 +163,7 @@ public final class DiskScrub {
     }
     Search s = state.search();
     if (s == null) {
-      LOG.warn("{} on the disk in {} is damaged: all of it is re-read now", block, directory);
+      LOG.warn("{} on the disk in {} is damaged: verifying the whole disk now", block, directory);
       searching.restart();
       state = state.with(Search.from(now));
       save(now);
@@ -312,7 +312,7 @@ public final class DiskScrub {
     try {
       state.save(directory);
     } catch (IOException e) {
-      LOG.warn("The progress of the scrub of {} was not kept: {}", directory, e.getMessage());
+      LOG.warn("Cannot save the scrub progress of {}: {}", directory, e.getMessage());
     }
   }
 

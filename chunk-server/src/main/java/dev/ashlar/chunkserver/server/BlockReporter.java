@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -115,7 +116,7 @@ final class BlockReporter {
     List<BlockKey> garbage = tasks.beginDeletion(disk, blocks, moment);
     // Ends with the deletion itself, which may outlast the wait for it.
     await(world, store.delete(garbage).whenComplete((_, _) -> tasks.endDeletion(disk, garbage)));
-    LOG.info("Dropped {} blocks that nobody needs from disk {}", garbage.size(), disk);
+    LOG.info("Deleted {} unreferenced blocks from disk {}", garbage.size(), DiskName.id(disk));
   }
 
   private static boolean unchanged(BlockStore store, BlockEntry was) throws AshlarException {

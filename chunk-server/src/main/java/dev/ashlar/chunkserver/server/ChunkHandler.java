@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
@@ -107,7 +108,7 @@ final class ChunkHandler implements RpcHandler {
       default ->
           request.fail(
               ErrorCode.INVALID,
-              "A chunk server does not answer " + request.message().getClass().getSimpleName());
+              "A chunk server does not support " + request.message().getClass().getSimpleName());
     }
   }
 
@@ -177,7 +178,7 @@ final class ChunkHandler implements RpcHandler {
     if (token.epoch() <= 0) {
       throw new AshlarException(
           ErrorCode.BAD_TOKEN,
-          "Refused: a token for writing carries a lease epoch, this one has " + token.epoch());
+          "Refused: a write token needs a lease epoch, but this one has " + token.epoch());
     }
     load.note();
     return disks.inService(disk);
@@ -188,7 +189,7 @@ final class ChunkHandler implements RpcHandler {
         || block.version() <= 0
         || block.index() < 0
         || block.index() >= Policy.MAX_WIDTH) {
-      throw new AshlarException(ErrorCode.INVALID, "There can be no " + block);
+      throw new AshlarException(ErrorCode.INVALID, "Invalid block key: " + block);
     }
   }
 
@@ -332,7 +333,12 @@ final class ChunkHandler implements RpcHandler {
       suspects.accept(block);
       throw new AshlarException(
           ErrorCode.CORRUPT,
-          "Disk " + block.disk() + " cannot read " + block.block() + ": " + e.getMessage(),
+          "Disk "
+              + DiskName.id(block.disk())
+              + " cannot read "
+              + block.block()
+              + ": "
+              + e.getMessage(),
           e);
     }
   }
@@ -391,8 +397,9 @@ final class ChunkHandler implements RpcHandler {
             } catch (AshlarException e) {
               fail(request, e);
             } catch (RuntimeException e) {
-              LOG.error("{} met a bug while it answered {}", server, request.message(), e);
-              request.fail(ErrorCode.INTERNAL, "A bug in chunk server " + server + ": " + e);
+              LOG.error("{}: internal error while handling {}", server, request.message(), e);
+              request.fail(
+                  ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + e);
             }
           });
     } catch (RejectedExecutionException | OutOfMemoryError e) { // the latter: no thread for it
@@ -413,8 +420,8 @@ final class ChunkHandler implements RpcHandler {
       }
       request.fail(e);
     } else {
-      LOG.error("{} met a bug", server, cause);
-      request.fail(ErrorCode.INTERNAL, "A bug in chunk server " + server + ": " + cause);
+      LOG.error("{}: internal error", server, cause);
+      request.fail(ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + cause);
     }
   }
 

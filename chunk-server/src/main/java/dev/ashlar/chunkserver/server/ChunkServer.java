@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
@@ -107,7 +108,7 @@ public final class ChunkServer implements AutoCloseable {
         throw new IOException(
             "Chunk server "
                 + config.name()
-                + " listens on all addresses: say under which host:port the others reach it");
+                + " listens on all addresses: set --advertise to the HOST:PORT that others should use");
       }
       Outside.Sender masters = outside.masters(config.name());
       own(masters);
@@ -231,7 +232,7 @@ public final class ChunkServer implements AutoCloseable {
       try {
         minder.start();
       } catch (OutOfMemoryError e) {
-        LOG.error("No thread can be started to watch the disk in {}", d.path(), e);
+        LOG.error("Cannot start the monitor thread for the disk in {}", d.path(), e);
         return; // the next heartbeat tries again, and this one must not fail
       }
       minders.add(minder);
@@ -323,15 +324,17 @@ public final class ChunkServer implements AutoCloseable {
                     .call(new MasterRequest.ReportBad(block.block(), block.disk(), block.reason()));
               } catch (AshlarException e) {
                 LOG.info(
-                    "The master could not be told that {} on disk {} is bad: {}",
+                    "Cannot report damaged block {} on disk {} to the leader: {}",
                     block.block(),
-                    block.disk(),
+                    DiskName.id(block.disk()),
                     e.getMessage());
               }
             });
     if (!taken) {
       LOG.info(
-          "Too busy to tell the master that {} on disk {} is bad", block.block(), block.disk());
+          "Queue full: not reporting damaged block {} on disk {}",
+          block.block(),
+          DiskName.id(block.disk()));
     }
   }
 
@@ -351,7 +354,10 @@ public final class ChunkServer implements AutoCloseable {
                 }
               } catch (AshlarException e) {
                 LOG.info(
-                    "{} on disk {} could not be checked: {}", b.block(), b.disk(), e.getMessage());
+                    "{} on disk {} could not be checked: {}",
+                    b.block(),
+                    DiskName.id(b.disk()),
+                    e.getMessage());
               } finally {
                 suspects.remove(b);
               }
@@ -386,7 +392,8 @@ public final class ChunkServer implements AutoCloseable {
             BlockStore store = disks.serving(disk);
             reporter.report(store);
           } catch (AshlarException e) {
-            LOG.info("The report of disk {} is put off: {}", disk, e.getMessage());
+            LOG.info(
+                "The block report of disk {} is postponed: {}", DiskName.id(disk), e.getMessage());
           }
         });
   }
@@ -428,7 +435,7 @@ public final class ChunkServer implements AutoCloseable {
       try {
         ended &= part.stop();
       } catch (Exception e) {
-        LOG.warn("A part of chunk server {} did not stop well", config.name(), e);
+        LOG.warn("A component of chunk server {} did not stop cleanly", config.name(), e);
       }
     }
     Disks open = openDisks;
@@ -440,7 +447,7 @@ public final class ChunkServer implements AutoCloseable {
       open.close();
     } else if (open != null) {
       LOG.error(
-          "A disk of chunk server {} hangs: the disks stay open until the process ends",
+          "A disk of chunk server {} is not responding: the disks stay open until the process ends",
           config.name());
       open.end(config.name(), world);
     }

@@ -48,10 +48,7 @@ public record ChunkServerConfig(
     public DiskDir {
       if (capacityBytes < 0) {
         throw new IllegalArgumentException(
-            "The capacity of disk "
-                + path
-                + " must be 0 (all) or more bytes, but is "
-                + capacityBytes);
+            "The capacity of disk " + path + " must not be negative, but is " + capacityBytes);
       }
     }
   }
@@ -84,11 +81,11 @@ public record ChunkServerConfig(
       positive("scrub period", scrubPeriod);
       if (diskHang.compareTo(diskCheck.multipliedBy(2)) < 0) {
         throw new IllegalArgumentException(
-            "A disk is looked at every "
+            "--disk-check is "
                 + diskCheck.toMillis()
-                + " ms, so it cannot count as hanging after "
+                + " ms and --disk-hang is "
                 + diskHang.toMillis()
-                + " ms already: take at least twice the time between two looks");
+                + " ms: --disk-hang must be at least twice --disk-check");
       }
       if (scrubBytesPerSecond < 1) {
         throw new IllegalArgumentException(
@@ -99,7 +96,7 @@ public record ChunkServerConfig(
     private static void positive(String what, Duration d) {
       if (d.isZero() || d.isNegative()) {
         throw new IllegalArgumentException(
-            "The " + what + " time must be longer than nothing, but is " + d);
+            "The " + what + " setting must be greater than zero, but is " + d);
       }
     }
 

@@ -49,7 +49,7 @@ final class DiskLane {
       if (waitingBytes + bytes > waitingLimit || waiting.size() >= WAITING_OPERATIONS) {
         return CompletableFuture.failedFuture(
             new AshlarException(
-                ErrorCode.RETRY, "Too many writes wait for this disk: try again soon"));
+                ErrorCode.RETRY, "The write queue of this disk is full: try again soon"));
       }
       waiting.add(w);
       waitingBytes += bytes;

@@ -100,7 +100,7 @@ final class DiskMinder {
     watchedNs = now;
     boolean hangs = silent > hang && (now - patientUntilNs >= 0 || !disk.hung().isEmpty());
     disk.hung(
-        hangs ? "does not answer since " + TimeUnit.NANOSECONDS.toSeconds(silent) + " s" : "");
+        hangs ? "has not responded for " + TimeUnit.NANOSECONDS.toSeconds(silent) + " s" : "");
   }
 
   private void run() {
@@ -112,7 +112,7 @@ final class DiskMinder {
         end = turn();
       }
     } catch (InterruptedException e) {
-      LOG.debug("The watch of the disk in {} was interrupted", disk.path());
+      LOG.debug("The monitor of the disk in {} was interrupted", disk.path());
     } finally {
       if (told != DiskState.FAILED && !disk.foreign()) {
         stamps.flush();
@@ -128,7 +128,7 @@ final class DiskMinder {
       return scrubUntil(world.nanoTime() + timing.diskCheck().toNanos());
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       // A bug, or no memory, says nothing about the disk; but nobody else would watch it.
-      LOG.error("The watch of the disk in {} goes on after an error", disk.path(), e);
+      LOG.error("Monitoring of the disk in {} continues after an error", disk.path(), e);
       return stop.await(timing.diskCheck().toNanos());
     }
   }
@@ -175,7 +175,7 @@ final class DiskMinder {
             disk.path(),
             disk.store().report().error());
       } else {
-        LOG.info("The disk in {} is {} now", disk.path(), state);
+        LOG.info("The disk in {} is now {}", disk.path(), state);
       }
       told = state;
       news.run();

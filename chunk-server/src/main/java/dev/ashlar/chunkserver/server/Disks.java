@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -174,7 +175,7 @@ final class Disks implements AutoCloseable {
         // Said below, as it is when it happens later.
       } catch (TimeoutException e) {
         LOG.warn(
-            "{}: the disk in {} is not open yet; it is served as soon as it is",
+            "{}: the disk in {} is not open yet; it will be served when recovery finishes",
             server,
             opening.dir.path());
       } catch (InterruptedException e) {
@@ -203,7 +204,7 @@ final class Disks implements AutoCloseable {
               ? opening.store.exceptionNow()
               : new IOException("no permission to write to " + opening.dir.path());
       throw new IOException(
-          "Chunk server " + server + " has no disk that works: " + first.getMessage(), first);
+          "Chunk server " + server + " has no usable disk: " + first.getMessage(), first);
     }
     return disks;
   }
@@ -245,7 +246,7 @@ final class Disks implements AutoCloseable {
     disk.join(cluster);
     disks.add(disk);
     openings.remove(opening);
-    LOG.info("Disk {} in {} is served", disk.id(), disk.path());
+    LOG.info("Disk {} in {} is served", DiskName.id(disk.id()), disk.path());
   }
 
   /** Paths that wait for consent. Ask before {@link #reports}, so that none is missing in both. */
@@ -334,23 +335,26 @@ final class Disks implements AutoCloseable {
         if (d.foreign()) {
           throw new AshlarException(
               ErrorCode.DISK_FAILED,
-              "Disk " + disk + " belongs to another cluster and is not served");
+              "Disk " + DiskName.id(disk) + " belongs to another cluster and is not served");
         }
         String hung = d.hung();
         if (!hung.isEmpty()) {
           // The masters hear that it failed; what it is asked now would only wait for it.
-          throw new AshlarException(ErrorCode.DISK_FAILED, "Disk " + disk + " " + hung);
+          throw new AshlarException(
+              ErrorCode.DISK_FAILED, "Disk " + DiskName.id(disk) + " " + hung);
         }
         return d;
       }
     }
     if (opening) {
       throw new AshlarException(
-          ErrorCode.RETRY, "Disk " + disk + " is still being opened: try again later");
+          ErrorCode.RETRY, "Disk " + DiskName.id(disk) + " is still being opened: try again later");
     }
     throw new AshlarException(
         ErrorCode.DISK_FAILED,
-        "This server has no disk " + disk + " (any more); ask the master for the map again");
+        "This server has no disk "
+            + DiskName.id(disk)
+            + ": fetch the block locations from the master again");
   }
 
   /**

@@ -116,7 +116,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     try {
       return beat();
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("{} met a bug, or ran out of memory or threads, in a heartbeat", server, e);
+      LOG.error("{}: heartbeat failed unexpectedly, will retry", server, e);
       return false;
     }
   }
@@ -132,11 +132,11 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
         if (!(reply instanceof MasterReply.Orders o)) {
           throw new AshlarException(
               ErrorCode.INTERNAL,
-              "It answered a heartbeat with " + reply.getClass().getSimpleName());
+              "The master answered a heartbeat with " + reply.getClass().getSimpleName());
         }
         guess.leads(o.masters());
         if (!master.equals(leader)) {
-          LOG.info("{} takes its orders from master {}", server, master);
+          LOG.info("{} connected to the leader at {}", server, master);
         }
         leader = master;
         boolean more = outbox.told(batch);
@@ -154,10 +154,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     }
     // At the start masters may be late; who is still refused when the quick tries end is told why.
     if ((!leader.isEmpty() || starting == 1) && last != null && !stopping) {
-      LOG.warn(
-          "{} reaches no leading master (goes on with what it knows): {}",
-          server,
-          last.getMessage());
+      LOG.warn("{} cannot reach the leader, will retry: {}", server, last.getMessage());
     }
     leader = "";
     connected = false;
@@ -169,8 +166,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
       orders.accept(o);
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       // What was not begun is ordered again, and the master has to know that this server lives.
-      LOG.error(
-          "{} met a bug, or ran out of memory or threads, while it obeyed the master", server, e);
+      LOG.error("{}: unexpected error while processing the leader's orders", server, e);
     }
   }
 
@@ -178,7 +174,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   public MasterReply call(MasterRequest request) throws AshlarException {
     String master = leader;
     if (master.isEmpty()) {
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "No master leads at present");
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "The masters have no leader");
     }
     return send(master, request, REPORT_LIMIT);
   }

@@ -52,7 +52,7 @@ final class PageCache {
     while (left > 0) {
       int read = into.writeBytes(bytes.channel(), bytes.position() + bytes.length() - left, left);
       if (read < 0) {
-        throw new EOFException("the file is shorter than it was");
+        throw new EOFException("the file was truncated");
       }
       left -= read;
     }

@@ -30,6 +30,7 @@ final class QuietLog {
       return;
     }
     long before = unsaid.getAndSet(0);
-    log.warn("{}{}", sentence, before == 0 ? "" : " (and " + before + " more like it before)");
+    log.warn(
+        "{}{}", sentence, before == 0 ? "" : " (and " + before + " similar messages suppressed)");
   }
 }

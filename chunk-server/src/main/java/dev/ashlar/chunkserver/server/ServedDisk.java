@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -78,7 +79,12 @@ final class ServedDisk {
     } catch (IOException e) {
       String why = String.valueOf(e.getMessage());
       if (!why.equals(refusal)) { // it is tried again with every heartbeat
-        LOG.warn("Disk {} in {} cannot join cluster {} yet: {}", id(), path(), cluster, why);
+        LOG.warn(
+            "Disk {} in {} cannot join cluster {} yet: {}",
+            DiskName.id(id()),
+            path(),
+            cluster,
+            why);
         refusal = why;
       }
     }
@@ -91,8 +97,8 @@ final class ServedDisk {
     cluster = id;
     if (foreign()) {
       LOG.error(
-          "Disk {} in {} belongs to cluster {}, but the masters are of cluster {}: it is not served. Remove it from this server, or point the server to its own masters",
-          id(),
+          "Disk {} in {} belongs to cluster {}, but the masters belong to cluster {}: it is not served. Remove it from this server, or point the server to its own masters",
+          DiskName.id(id()),
           path(),
           store.clusterId(),
           id);

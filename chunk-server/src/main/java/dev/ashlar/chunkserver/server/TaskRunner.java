@@ -246,7 +246,7 @@ final class TaskRunner {
 
   private record Ended(String outcome, long bytes) {
     static final Ended BUSY = new Ended("The chunk server has too many tasks", 0);
-    static final Ended GOING = new Ended("RETRY: What is left of the block is being deleted", 0);
+    static final Ended GOING = new Ended("RETRY: An old copy of the block is being deleted", 0);
   }
 
   private void chore(long disk, long id, Job job) {
@@ -272,7 +272,7 @@ final class TaskRunner {
       LOG.info("A task failed: {}", e.getMessage());
       return new Ended(e.code() + ": " + e.getMessage(), 0);
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("A task met a bug or ran out of memory", e);
+      LOG.error("A task failed unexpectedly", e);
       return new Ended("INTERNAL: " + e, 0);
     }
   }

@@ -112,7 +112,9 @@ final class TokenGate {
           ErrorCode.RETRY, "this chunk server has not reached a master yet and knows no keys");
     }
     if ((token.rights() & right) == 0) {
-      throw refused("the token gives no right to " + (right == BlockToken.READ ? "read" : "write"));
+      throw refused(
+          "the token does not grant permission to "
+              + (right == BlockToken.READ ? "read" : "write"));
     }
     if (token.expiresMs() <= clockMs.getAsLong() + aheadMs) {
       throw refused("the token has expired; ask the master for a new one");
@@ -161,7 +163,7 @@ final class TokenGate {
           // Keys are numbered by the minute. Whoever makes one up is kept waiting, not let in.
           throw new AshlarException(
               ErrorCode.RETRY,
-              "the token is signed with a key newer than the last heartbeat brought");
+              "the token is signed with a key that this server has not received yet");
         }
         throw refused(
             "the token is signed with key " + t.keyId() + ", which the cluster does not use");

@@ -21,7 +21,7 @@ final class BlockChecks {
           key
               + " with epoch "
               + epoch
-              + " is no block: version must be positive, index 0 to "
+              + " is not a valid block: version must be positive, index 0 to "
               + MAX_INDEX
               + ", epoch not negative");
     }
@@ -109,7 +109,7 @@ final class BlockChecks {
               + w.offset()
               + " to "
               + w.block()
-              + " was damaged on its way: send it again");
+              + " was corrupted in transit: send it again");
     }
     crc.reset();
   }

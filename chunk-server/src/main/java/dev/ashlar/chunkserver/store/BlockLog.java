@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -143,7 +144,7 @@ final class BlockLog {
       segment.file().truncate(position);
       throw new AshlarException(
           ErrorCode.NO_SPACE,
-          "The file system of disk " + disk + " is full: delete files or add disks",
+          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
           e);
     }
     tail += bytes + pad;
@@ -177,7 +178,7 @@ final class BlockLog {
     } catch (NoSpaceException e) {
       throw new AshlarException(
           ErrorCode.NO_SPACE,
-          "The file system of disk " + disk + " is full: delete files or add disks",
+          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
           e);
     }
     try {
@@ -189,7 +190,7 @@ final class BlockLog {
       giveUp(file, id);
       throw new AshlarException(
           ErrorCode.NO_SPACE,
-          "The file system of disk " + disk + " is full: delete files or add disks",
+          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
           e);
     }
     io.syncDirectory();

@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockLog.Segment;
 import dev.ashlar.chunkserver.store.StoreState.Retired;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.World;
 import java.io.IOException;
 import java.util.HashSet;
@@ -101,7 +102,7 @@ final class Compactor {
       }
     } catch (AshlarException e) {
       // No descriptor or no room: says nothing about the segment, which is begun anew later.
-      LOG.debug("Disk {}: {} must wait", state.log.disk(), SegmentName.of(at.id()), e);
+      LOG.debug("Disk {}: {} must wait", DiskName.id(state.log.disk()), SegmentName.of(at.id()), e);
       if (sweeping) {
         unswept.add(at.id());
       }
@@ -109,8 +110,8 @@ final class Compactor {
       return false;
     } catch (UnreadableException e) {
       LOG.warn(
-          "Disk {}: leaving {} as it is: {}",
-          state.log.disk(),
+          "Disk {}: not compacting {}: {}",
+          DiskName.id(state.log.disk()),
           SegmentName.of(at.id()),
           e.getMessage());
       abandon(at);
@@ -222,8 +223,8 @@ final class Compactor {
       leave();
     } else if (!records.damage().isEmpty() || state.space.live(at.id()) > 0) {
       LOG.error(
-          "Disk {}: {} has damaged places and cannot be compacted; its other blocks were moved",
-          state.log.disk(),
+          "Disk {}: {} has damaged records and cannot be compacted; its other blocks were moved",
+          DiskName.id(state.log.disk()),
           SegmentName.of(at.id()));
       abandon(at);
     } else {

@@ -72,7 +72,8 @@ final class DirectAppender {
    */
   static DirectAppender open(Path file, Memory memory) throws IOException {
     if (PAGE % Files.getFileStore(file).getBlockSize() != 0) {
-      throw new UnsupportedOperationException("The blocks of this file system are not pages");
+      throw new UnsupportedOperationException(
+          "The file system's block size does not divide the page size");
     }
     FileChannel channel =
         LinuxFiles.open(
@@ -140,7 +141,7 @@ final class DirectAppender {
     buffer.clear();
     int there = have == 0 ? 0 : Math.max(0, channel.read(buffer.limit(PAGE), start));
     if (LogRecord.align(there) < have) {
-      throw new IOException("The file ends before " + position + ", where it is to go on");
+      throw new IOException("The file ends before " + position + ", the append position");
     }
     buffer.clear();
     for (int i = there; i < have; i++) {

@@ -20,9 +20,9 @@ public final class DirectOption {
           return o;
         }
       }
-      throw new UnsupportedOperationException("This Java has no open option DIRECT");
+      throw new UnsupportedOperationException("This JVM does not support direct I/O");
     } catch (ClassNotFoundException e) {
-      throw new UnsupportedOperationException("This Java has no open option DIRECT", e);
+      throw new UnsupportedOperationException("This JVM does not support direct I/O", e);
     }
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.LmdbLibrary;
@@ -89,7 +90,7 @@ final class DiskDirectory implements DiskHome {
         throw new IOException(
             directory
                 + " is disk "
-                + identity.disk()
+                + DiskName.id(identity.disk())
                 + ", but its folder '"
                 + LOG
                 + "' is gone: the data is lost; move the rest away to use the directory as a new disk");
@@ -339,7 +340,7 @@ final class DiskDirectory implements DiskHome {
       throw new AshlarException(
           ErrorCode.INVALID,
           "Disk "
-              + disk
+              + DiskName.id(disk)
               + " at "
               + directory
               + " belongs to cluster "
@@ -362,7 +363,8 @@ final class DiskDirectory implements DiskHome {
       throw LinuxFiles.cannotOpen(directory.resolve(IDENTITY), e);
     }
     if (now.disk() != disk || !Files.isDirectory(log())) {
-      throw new IOException("The directory " + directory + " is not disk " + disk + " any more");
+      throw new IOException(
+          "The directory " + directory + " is not disk " + DiskName.id(disk) + " any more");
     }
   }
 
@@ -388,7 +390,7 @@ final class DiskDirectory implements DiskHome {
         remove(index().resolve(LOCK_MDB));
         return true;
       }
-      LOGGER.warn("Disk {}: building the index anew from the log: {}", disk, fault);
+      LOGGER.warn("Disk {}: rebuilding the index from the log: {}", DiskName.id(disk), fault);
     }
     resetIndex();
     return false;

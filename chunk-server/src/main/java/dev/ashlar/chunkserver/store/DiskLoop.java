@@ -146,7 +146,7 @@ final class DiskLoop implements Runnable {
       if (e.code() != ErrorCode.NO_SPACE) {
         throw e;
       }
-      LOG.debug("No room for a mark", e);
+      LOG.debug("No space for a sync mark", e);
     }
   }
 }

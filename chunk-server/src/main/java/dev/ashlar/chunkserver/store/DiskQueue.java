@@ -95,7 +95,7 @@ final class DiskQueue {
     if (waiting.size() >= maxOperations || bytes > 0 && bytes + size > maxBytes) {
       return new AshlarException(
           ErrorCode.RETRY,
-          "The disk is behind with "
+          "The disk's queue is full with "
               + waiting.size()
               + " operations and "
               + bytes

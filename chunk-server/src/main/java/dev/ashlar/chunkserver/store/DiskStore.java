@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -120,7 +121,7 @@ public final class DiskStore implements BlockStore {
         : new IOException(
             path
                 + " is disk "
-                + directory.disk()
+                + DiskName.id(directory.disk())
                 + ", but cannot be opened ("
                 + e.getMessage()
                 + "): replace the disk, or empty the directory to use it as a new one",
@@ -134,8 +135,8 @@ public final class DiskStore implements BlockStore {
         return recover(directory, options, world, true);
       } catch (IndexException e) {
         LOG.warn(
-            "Disk {} at {}: building the index anew from the log: {}",
-            directory.disk(),
+            "Disk {} at {}: rebuilding the index from the log: {}",
+            DiskName.id(directory.disk()),
             directory.path(),
             e.getMessage());
         directory.resetIndex();
@@ -313,7 +314,7 @@ public final class DiskStore implements BlockStore {
           options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
       full = core.full(1 << 20);
     } catch (IOException e) {
-      LOG.debug("Disk {}: cannot ask for its space", diskId(), e);
+      LOG.debug("Disk {}: cannot ask for its space", DiskName.id(diskId()), e);
     }
     DiskState now =
         failed != null ? DiskState.FAILED : full != null ? DiskState.FULL : DiskState.UP;
@@ -344,7 +345,7 @@ public final class DiskStore implements BlockStore {
         directory.check();
       } catch (AshlarException e) {
         // Not the disk's fault: the next look may tell more.
-        LOG.warn("Disk {} cannot be looked at now: {}", diskId(), e.getMessage());
+        LOG.warn("Disk {} cannot be checked now: {}", DiskName.id(diskId()), e.getMessage());
       } catch (IOException e) {
         fail(e);
       }
@@ -362,11 +363,12 @@ public final class DiskStore implements BlockStore {
     queue.end();
     World.Running t = thread;
     boolean ended = t == null || t.join(CLOSE_MILLIS);
-    queue.close(new AshlarException(ErrorCode.UNAVAILABLE, "Disk " + diskId() + " is closed"));
+    queue.close(
+        new AshlarException(ErrorCode.UNAVAILABLE, "Disk " + DiskName.id(diskId()) + " is closed"));
     if (!ended) {
       LOG.error(
-          "Disk {} at {} does not answer: its files stay open until the process ends",
-          diskId(),
+          "Disk {} at {} is not responding: its files stay open until the process ends",
+          DiskName.id(diskId()),
           directory.path());
       return false;
     }
@@ -384,7 +386,7 @@ public final class DiskStore implements BlockStore {
       state.log.close();
       directory.close();
     } catch (IOException e) {
-      LOG.warn("Disk {}: closing {} failed", diskId(), directory.path(), e);
+      LOG.warn("Disk {}: closing {} failed", DiskName.id(diskId()), directory.path(), e);
     }
   }
 
@@ -397,7 +399,8 @@ public final class DiskStore implements BlockStore {
       state.index.sync();
       directory.keepIndex();
     } catch (IOException e) {
-      LOG.warn("Disk {} at {}: its index was not synced", diskId(), directory.path(), e);
+      LOG.warn(
+          "Disk {} at {}: its index was not synced", DiskName.id(diskId()), directory.path(), e);
     }
   }
 
@@ -417,7 +420,9 @@ public final class DiskStore implements BlockStore {
       throw new AshlarException(failed.code(), String.valueOf(failed.getMessage()), e);
     } catch (IOException e) {
       throw new AshlarException(
-          ErrorCode.RETRY, "A read of disk " + diskId() + " was interrupted: try again", e);
+          ErrorCode.RETRY,
+          "A read of disk " + DiskName.id(diskId()) + " was interrupted: try again",
+          e);
     }
   }
 
@@ -438,7 +443,7 @@ public final class DiskStore implements BlockStore {
         new AshlarException(
             ErrorCode.DISK_FAILED,
             "Disk "
-                + diskId()
+                + DiskName.id(diskId())
                 + " at "
                 + directory.path()
                 + " failed and is out of service: "
@@ -455,7 +460,7 @@ public final class DiskStore implements BlockStore {
       // believed.
       directory.distrustIndex();
     } catch (IOException e) {
-      LOG.warn("Disk {}: cannot mark its index as not to be trusted", diskId(), e);
+      LOG.warn("Disk {}: cannot mark its index for rebuilding", DiskName.id(diskId()), e);
     }
     return reason;
   }

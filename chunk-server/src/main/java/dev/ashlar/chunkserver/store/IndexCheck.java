@@ -23,7 +23,9 @@ final class IndexCheck implements LmdbFile.Visitor {
     try {
       IndexCheck check = new IndexCheck();
       LmdbFile.check(file, check);
-      return check.difference == 0 ? null : file + " lists other blocks by group than it has";
+      return check.difference == 0
+          ? null
+          : file + " has a group table that does not match its blocks";
     } catch (IOException e) {
       if (!(e instanceof LmdbFile.Damaged)
           && LinuxFiles.cannotOpen(file, e) instanceof AshlarException exhausted) {

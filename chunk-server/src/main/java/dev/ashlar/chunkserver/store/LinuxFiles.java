@@ -149,7 +149,7 @@ final class LinuxFiles {
     }
     if (error != 0) {
       throw new IOException(
-          "Cannot give back "
+          "Cannot deallocate "
               + length
               + " bytes at "
               + position
@@ -185,7 +185,7 @@ final class LinuxFiles {
       case ENOSYS, EOPNOTSUPP -> Reserved.UNABLE;
       default ->
           throw new IOException(
-              "Cannot set aside "
+              "Cannot preallocate "
                   + length
                   + " bytes at "
                   + position

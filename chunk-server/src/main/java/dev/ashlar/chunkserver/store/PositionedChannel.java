@@ -14,7 +14,7 @@ import java.nio.channels.WritableByteChannel;
  */
 public abstract class PositionedChannel extends FileChannel {
   private static UnsupportedOperationException no() {
-    return new UnsupportedOperationException("A file that is not real is used at positions only");
+    return new UnsupportedOperationException("Only positional I/O is supported");
   }
 
   @Override

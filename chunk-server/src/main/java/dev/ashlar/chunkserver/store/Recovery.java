@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store;
 import dev.ashlar.chunkserver.store.BlockLog.Segment;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -97,7 +98,8 @@ final class Recovery {
         int id = SegmentName.parse(name);
         files.put(id, new Segment(id, io.open(name), false));
       } else {
-        LOG.warn("Disk {}: ignoring {}, which is no segment file", log.disk(), name);
+        LOG.warn(
+            "Disk {}: ignoring {}, which is not a segment file", DiskName.id(log.disk()), name);
       }
     }
     return files;
@@ -136,7 +138,7 @@ final class Recovery {
       }
       LOG.info(
           "Disk {}: dropping {}, which was created but never synced",
-          log.disk(),
+          DiskName.id(log.disk()),
           SegmentName.of(last.id()));
       log.drop(last);
       log.neverBelow(last.id() + 1);
@@ -164,14 +166,14 @@ final class Recovery {
     Segment at = files.get(Address.segment(synced));
     if (synced > 0
         && (at == null || LogRecord.align(at.file().size()) < Address.position(synced))) {
-      damaged(new Extent(synced, 0), "the log was synced up to here, but now ends before");
+      damaged(new Extent(synced, 0), "the log was synced up to here, but is now shorter");
     }
   }
 
   private void damaged(Extent place, String what) {
     LOG.error(
         "Disk {}: {} bytes at {}: {}",
-        log.disk(),
+        DiskName.id(log.disk()),
         place.length(),
         Address.text(place.address()),
         what);
@@ -211,13 +213,13 @@ final class Recovery {
           && Address.position(bad.end()) == size
           && bad.address() >= log.synced()) {
         LOG.info(
-            "Disk {}: cutting off {} bytes at {} that were never synced",
-            log.disk(),
+            "Disk {}: truncating {} bytes at {} that were never synced",
+            DiskName.id(log.disk()),
             bad.length(),
             Address.text(bad.address()));
         end = Address.position(bad.address());
       } else {
-        damaged(bad, "these are no records");
+        damaged(bad, "no valid records");
         whole = false;
       }
     }
@@ -259,12 +261,13 @@ final class Recovery {
       throw new IOException(
           "A seal at "
               + Address.text(r.address())
-              + " has a good checksum but makes no sense: this is a bug",
+              + " has a valid checksum but invalid content: this is a bug",
           e);
     }
     BlockRow before = index.row(index.pending(), r.key());
     if (r.address() >= log.synced() && verifier.fault(row, log.synced()) != null) {
-      LOG.info("Disk {}: dropping {}, whose bytes were never synced", log.disk(), r.key());
+      LOG.info(
+          "Disk {}: dropping {}, whose bytes were never synced", DiskName.id(log.disk()), r.key());
       rejected.put(r.key(), new Rejected(row, before));
       return;
     }
@@ -315,7 +318,7 @@ final class Recovery {
       if (e.code() != ErrorCode.NO_SPACE || !rejected.isEmpty()) {
         throw e;
       }
-      LOG.warn("Disk {}: {}", log.disk(), e.getMessage());
+      LOG.warn("Disk {}: {}", DiskName.id(log.disk()), e.getMessage());
     }
   }
 

@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.StoreState.Retired;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import java.io.IOException;
@@ -263,7 +264,7 @@ final class StoreCore {
       if (e.code() != ErrorCode.RETRY) {
         throw e;
       }
-      LOG.debug("Disk {}: no mark for now", log.disk(), e);
+      LOG.debug("Disk {}: sync mark postponed", DiskName.id(log.disk()), e);
     }
   }
 
@@ -413,7 +414,7 @@ final class StoreCore {
         } catch (AshlarException | NoSpaceException ex) {
           // No descriptor, or no block for the list of what is left of the file. Its bytes stay
           // dead: a later step gives them back.
-          LOG.debug("Disk {}: {} stays for now", log.disk(), e, ex);
+          LOG.debug("Disk {}: deallocation of {} postponed", DiskName.id(log.disk()), e, ex);
           unpunched.add(e);
         }
       }
@@ -440,7 +441,7 @@ final class StoreCore {
       if (!first) {
         throw new AshlarException(
             ErrorCode.VERSION_GONE,
-            key + " is not being written here (any more): start it again from its first byte");
+            key + " has no write in progress on this disk: restart it from offset 0");
       }
       return stage(key, group, epoch, base, keep);
     }
@@ -464,7 +465,7 @@ final class StoreCore {
       throw new AshlarException(
           ErrorCode.RETRY,
           "Disk "
-              + log.disk()
+              + DiskName.id(log.disk())
               + " has "
               + MAX_STAGED
               + " unfinished blocks: try again when some are sealed or deleted");
@@ -542,7 +543,7 @@ final class StoreCore {
           ErrorCode.STALE_EPOCH,
           "Lease epoch "
               + epoch
-              + " is over: chunk "
+              + " is stale: chunk "
               + Long.toHexString(chunk)
               + " was written under epoch "
               + seen);
@@ -578,14 +579,14 @@ final class StoreCore {
     if (options.capacityBytes() > 0
         && state.space.allocated() + index.bytes() + bytes > options.capacityBytes()) {
       return "Disk "
-          + log.disk()
+          + DiskName.id(log.disk())
           + " has reached its limit of "
           + options.capacityBytes()
           + " bytes: delete files or add disks";
     }
     if (log.usableBytes() - bytes < options.reserveBytes()) {
       return "The file system of disk "
-          + log.disk()
+          + DiskName.id(log.disk())
           + " has less than its reserve of "
           + options.reserveBytes()
           + " bytes free: delete files or add disks";

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -99,7 +100,7 @@ final class StoreReader {
   private static void requireRange(BlockKey key, long offset, int length) throws AshlarException {
     if (offset < 0 || length < 0) {
       throw BlockChecks.invalid(
-          "A read of " + length + " bytes at " + offset + " of " + key + " makes no sense");
+          "A read of " + length + " bytes at " + offset + " of " + key + " is out of range");
     }
   }
 
@@ -167,7 +168,7 @@ final class StoreReader {
       throw new AshlarException(
           ErrorCode.RETRY, "The read of " + key + " was interrupted: try again", ex);
     } catch (IOException ex) {
-      LOG.warn("Disk {}: {} cannot be read", state.log.disk(), key, ex);
+      LOG.warn("Disk {}: {} cannot be read", DiskName.id(state.log.disk()), key, ex);
     }
     state.bad(key, "its bytes at " + Address.text(e.address()) + " are missing");
     throw new AshlarException(
@@ -177,7 +178,7 @@ final class StoreReader {
             + " at "
             + Address.text(e.address())
             + " are missing from disk "
-            + state.log.disk());
+            + DiskName.id(state.log.disk()));
   }
 
   BlockInfo stat(BlockKey key) throws IOException {
@@ -305,6 +306,7 @@ final class StoreReader {
   }
 
   private AshlarException gone(BlockKey key) {
-    return new AshlarException(ErrorCode.VERSION_GONE, key + " is not on disk " + state.log.disk());
+    return new AshlarException(
+        ErrorCode.VERSION_GONE, key + " is not on disk " + DiskName.id(state.log.disk()));
   }
 }
