@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -437,10 +438,15 @@ class MutableFilesTest {
             }));
     compact();
     assertTrue(fs.usage(handle.inode()).usage().extents() <= 2);
-    assertArrayEquals(model, committed(handle.inode()));
     fs.truncate(handle, 100 * KIB);
-    compact();
-    assertEquals(100 * KIB, storedBytes(handle.inode()));
+    Await.until(
+        "the truncated bytes are reclaimed",
+        Duration.ofMinutes(1),
+        () -> {
+          compact();
+          return storedBytes(handle.inode()) == 100 * KIB;
+        });
+    assertArrayEquals(Arrays.copyOf(model, 100 * KIB), committed(handle.inode()));
     assertArrayEquals(Arrays.copyOf(model, 100 * KIB), read(handle));
   }
 

@@ -10,11 +10,16 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -74,7 +79,9 @@ class RandomWritesTest {
         int index = random.nextInt(BLOCKS);
         verify(fs, handle, index, stamps[index]);
         maxExtents = Math.max(maxExtents, fs.usage(handle.inode()).usage().extents());
-        maxStored = Math.max(maxStored, fs.status().dataBytes());
+        if (writes % (MIN_WRITES / 2) == 0) {
+          maxStored = Math.max(maxStored, storedBytes(fs, handle.inode()));
+        }
         maxRaw = Math.max(maxRaw, rawUsed(fs));
       }
       String figures =
@@ -89,7 +96,9 @@ class RandomWritesTest {
               maxRaw >> 20);
       System.out.println(figures);
       assertTrue(maxExtents <= 3_072 + SIZE / (64 << 10), figures);
-      assertTrue(maxStored <= 3 * SIZE + (64 << 20), figures);
+      assertTrue(maxStored <= 2 * SIZE + (16 << 20), figures);
+      // Parity, and chunks that wait for their deletion.
+      assertTrue(maxRaw <= 5 * SIZE + (1 << 30), figures);
       Await.until(
           "overwritten data leaves the disks while the file is open",
           Duration.ofMinutes(2),
@@ -109,5 +118,20 @@ class RandomWritesTest {
     ByteBuffer read = ByteBuffer.allocate(BLOCK_BYTES);
     fs.read(handle, (long) index * BLOCK_BYTES, read);
     assertEquals(block(stamp), read.flip(), "block " + index);
+  }
+
+  /** The size of the chunks that the file refers to, including their dead bytes. */
+  private static long storedBytes(AshlarFileSystem fs, long inode) throws IOException {
+    Map<Long, Long> byChunk = new HashMap<>();
+    for (long offset = 0; offset < SIZE; ) {
+      ExtentReply.Extents page =
+          fs.extents(
+              new ExtentRequest.GetExtents(
+                  inode, ExtentCommand.LATEST, offset, SIZE, ExtentRequest.MAX_LIMIT, 0));
+      page.chunks()
+          .forEach(chunk -> byChunk.put(chunk.place().chunk(), chunk.place().storedLength()));
+      offset = page.end();
+    }
+    return byChunk.values().stream().mapToLong(Long::longValue).sum();
   }
 }

@@ -288,6 +288,9 @@ public final class MutableFile implements WritableFile {
   private long punch(long offset, long length) throws AshlarException {
     try (var _ = writeLock.lock()) {
       long end = Ranges.end(offset, length, pending.size());
+      if (!pending.hasRoom(0)) {
+        flushBuffer(); // holes split the buffered runs, which count as edits only once flushed
+      }
       if (pending.edits() >= MAX_PENDING_EDITS) {
         consolidate();
       }
