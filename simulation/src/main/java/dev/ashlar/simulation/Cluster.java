@@ -91,8 +91,8 @@ final class Cluster {
       masters.add(machine);
       add(machine);
     }
-    for (int i = 1; i <= plan.servers(); i++) {
-      ServerMachine machine = server("s" + i, 1 + random.nextInt(2), addresses);
+    for (Hardware.Host host : plan.hardware().hosts()) {
+      ServerMachine machine = server(host, addresses);
       servers.add(machine);
       add(machine);
     }
@@ -140,31 +140,37 @@ final class Cluster {
     }
   }
 
-  private ServerMachine server(String name, int disks, List<String> masterAddresses) {
+  private static ChunkServerConfig serverConfig(
+      Hardware.Host host, int disks, List<String> masterAddresses) {
+    String name = host.name();
     List<ChunkServerConfig.DiskDir> dirs = new ArrayList<>();
     for (int i = 1; i <= disks; i++) {
       dirs.add(new ChunkServerConfig.DiskDir(NOWHERE.resolve(name + "-" + i), 0));
     }
-    ChunkServerConfig config =
-        new ChunkServerConfig(
-            name,
-            InetSocketAddress.createUnresolved(name, 1),
-            name + ":1",
-            masterAddresses,
-            dirs,
-            name,
-            new ChunkServerConfig.Timing(
-                Duration.ofSeconds(1),
-                Duration.ofSeconds(1),
-                Duration.ofSeconds(30),
-                SCRUB,
-                8L << 20),
-            ChunkServerConfig.RebuildLimits.DEFAULT,
-            REPORT_BLOCKS);
+    return new ChunkServerConfig(
+        name,
+        InetSocketAddress.createUnresolved(name, 1),
+        name + ":1",
+        masterAddresses,
+        dirs,
+        host.domain(),
+        new ChunkServerConfig.Timing(
+            Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofSeconds(30), SCRUB, 8L << 20),
+        ChunkServerConfig.RebuildLimits.DEFAULT,
+        REPORT_BLOCKS);
+  }
+
+  private ServerMachine server(Hardware.Host host, List<String> masterAddresses) {
     DiskOptions options =
         DiskOptions.DEFAULTS.withReserve(1 << 20).withSegment(512 << 10).withPunch(16 << 10);
     return new ServerMachine(
-        config, options, scheduler, network, new Random(random.nextLong()), this::watched);
+        host,
+        disks -> serverConfig(host, disks, masterAddresses),
+        options,
+        scheduler,
+        network,
+        new Random(random.nextLong()),
+        this::watched);
   }
 
   private BlockStore watched(ServerMachine machine, SimDisk disk, BlockStore store, SimIo io) {
@@ -198,8 +204,9 @@ final class Cluster {
     return machines;
   }
 
+  /** Returns the storage hosts, without a spare one that has not been added yet. */
   List<ServerMachine> servers() {
-    return servers;
+    return servers.stream().filter(ServerMachine::installed).toList();
   }
 
   List<Workload> loads() {
@@ -226,8 +233,11 @@ final class Cluster {
     return null;
   }
 
+  /** Starts the machines in a random order; clients may write before all hosts have joined. */
   void start() {
-    machines.forEach(Machine::start);
+    long spanNs = Duration.ofSeconds(random.nextBoolean() ? 1 : 20).toNanos();
+    machines.forEach(machine -> scheduler.after(random.nextLong(spanNs), machine::start));
+    scheduler.runUntil(spanNs);
   }
 
   /** Has a fault happen now. */
@@ -236,14 +246,26 @@ final class Cluster {
     Machine m = machines.get(f.target());
     // One disk of a server a round: two blocks of a chunk may be on the others.
     ServerMachine.@Nullable Bay bay =
-        m instanceof ServerMachine s ? s.bays().get(f.round() % s.bays().size()) : null;
+        m instanceof ServerMachine s
+            ? s.bays().get(f.round() % s.host().capacities().size())
+            : null;
     SimDisk.Faults disk = bay == null ? new SimDisk.Faults() : bay.disk().faults();
     if (bay != null && f.kind().damage()) {
       harmed.add(bay.disk().disk());
     }
     switch (f.kind()) {
       case KILL -> m.crash(false, f.forNs());
-      case POWER_CUT -> m.crash(true, f.forNs());
+      case CLOSED_PORT -> {
+        ServerMachine server = (ServerMachine) m;
+        server.portClosed(true);
+        scheduler.after(f.forNs(), () -> server.portClosed(false));
+      }
+      case ADD_HOST -> ((ServerMachine) m).install();
+      case ADD_DISK -> ((ServerMachine) m).addDisk(f.forNs() / 4);
+      case DRAIN -> {} // the Operator sends the request
+      case MAINTENANCE ->
+          scheduler.after(Duration.ofSeconds(7).toNanos(), () -> m.crash(true, f.forNs()));
+      case POWER_CUT, REBOOT -> m.crash(true, f.forNs());
       case SITE_POWER_CUT -> machines.forEach(x -> x.crash(true, f.forNs()));
       case OUTAGE -> {
         for (int i = 0; i <= f.a() % servers.size(); i++) {
@@ -380,7 +402,7 @@ final class Cluster {
 
   /** All disks of so many servers are lost. */
   void loseServers(int count) {
-    for (ServerMachine s : servers.subList(0, count)) {
+    for (ServerMachine s : servers().stream().limit(count).toList()) {
       s.bays().forEach(b -> harmed.add(b.disk().disk()));
       s.wipe();
     }

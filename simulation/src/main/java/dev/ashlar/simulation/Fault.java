@@ -37,6 +37,18 @@ record Fault(int round, long atNs, Kind kind, int target, int a, long forNs) {
     FULL_DISK(false),
     LEADER_KILL(false),
     FORGETFUL_LEADER(false),
+    /** A chunk server sends heartbeats but refuses connections. */
+    CLOSED_PORT(false),
+    /** A host is off for long enough to be suspect, but not to be down. */
+    REBOOT(false),
+    /** The spare host joins. */
+    ADD_HOST(false),
+    /** A host restarts with one more disk. */
+    ADD_DISK(false),
+    /** A host or one of its disks is drained, and resumed at the end of the round. */
+    DRAIN(false),
+    /** Maintenance is announced for a host, which then reboots. */
+    MAINTENANCE(false),
     READ_ERRORS(true),
     WRITE_ERRORS(true),
     SYNC_ERROR(true),
@@ -57,6 +69,14 @@ record Fault(int round, long atNs, Kind kind, int target, int a, long forNs) {
 
     boolean damage() {
       return damage;
+    }
+
+    /** Whether it can leave damage on the media that only the scrub finds. */
+    boolean silent() {
+      return this == BIT_FLIPS
+          || this == LOST_WRITES
+          || this == MISDIRECTED_WRITES
+          || this == READ_FLIPS;
     }
   }
 

@@ -2,14 +2,16 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 
 /**
  * What a seed stands for: a cluster and its faults.
  *
  * <p>The fault budget: crashes, pauses, partitions and power cuts of everything are free, since
- * they harm nothing that was synced. What harms synced data happens to one server a round, and the
+ * they harm nothing that was synced. What harms synced data happens to one disk a round, and the
  * cluster is given time to become whole before the next. One loss is what every committed chunk
  * survives, also one that was written while servers were missing.
  *
@@ -19,7 +21,7 @@ import java.util.Random;
 record Plan(
     long seed,
     int masters,
-    int servers,
+    Hardware hardware,
     int clients,
     List<Policy> policies,
     int rounds,
@@ -32,7 +34,22 @@ record Plan(
           List.of("rs-2-1-16k", "rs-2-1-16k-32k"),
           List.of("rs-3-2-16k", "mirror-2-16k-32k"),
           List.of("mirror-3-16k", "rs-2-1-16k-48k"),
-          List.of("rs-3-2-16k-32k", "xor-2-1-32k"));
+          List.of("rs-3-2-16k-32k", "xor-2-1-32k"),
+          List.of("rs-4-2-16k-32k", "mirror-3-16k-32k"));
+
+  /** Things that operators do to a host. Every round has one or two. */
+  private static final List<Fault.Kind> OPERATIONS =
+      List.of(
+          Fault.Kind.CLOSED_PORT,
+          Fault.Kind.REBOOT,
+          Fault.Kind.ADD_DISK,
+          Fault.Kind.DRAIN,
+          Fault.Kind.MAINTENANCE);
+
+  private static final List<Fault.Kind> ACCIDENTS =
+      Stream.of(Fault.Kind.values())
+          .filter(kind -> !OPERATIONS.contains(kind) && kind != Fault.Kind.ADD_HOST)
+          .toList();
 
   static Plan of(long seed, int rounds) {
     Random random = new Random(seed * 0x9E3779B97F4A7C15L + 17);
@@ -40,18 +57,32 @@ record Plan(
         POLICIES.get(random.nextInt(POLICIES.size())).stream().map(Policy::parse).toList();
     int width = policies.stream().mapToInt(Policy::width).max().orElse(1);
     int masters = random.nextInt(5) == 0 ? 5 : 3;
-    int servers = width + 1 + random.nextInt(2);
+    Hardware hardware = Hardware.draw(width, random);
     List<Fault> faults = new ArrayList<>();
     for (int round = 0; round < rounds; round++) {
-      addFaults(faults, round, masters, servers, 2, random);
+      addFaults(faults, round, masters, hardware, 2, random);
+      for (int i = random.nextInt(2); i < 2; i++) {
+        Fault.Kind kind = OPERATIONS.get(random.nextInt(OPERATIONS.size()));
+        faults.add(
+            operation(round, kind, masters + random.nextInt(hardware.initialHosts()), random));
+      }
     }
+    if (hardware.hosts().getLast().spare()) {
+      faults.add(
+          operation(
+              random.nextInt(rounds),
+              Fault.Kind.ADD_HOST,
+              masters + hardware.initialHosts(),
+              random));
+    }
+    faults.sort(Comparator.comparingInt(Fault::round).thenComparingLong(Fault::atNs));
     return new Plan(
-        seed, masters, servers, 2, policies, rounds, random.nextInt(4) == 0, List.copyOf(faults));
+        seed, masters, hardware, 2, policies, rounds, random.nextInt(4) == 0, List.copyOf(faults));
   }
 
   Plan with(List<Fault> fewer) {
     return new Plan(
-        seed, masters, servers, clients, policies, rounds, catastrophe, List.copyOf(fewer));
+        seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(fewer));
   }
 
   /** How long faults happen in a round. */
@@ -59,17 +90,27 @@ record Plan(
     return WINDOW_NS;
   }
 
+  private static Fault operation(int round, Fault.Kind kind, int target, Random random) {
+    return new Fault(
+        round,
+        random.nextLong(WINDOW_NS * 3 / 4),
+        kind,
+        target,
+        random.nextInt(1000),
+        random.nextLong(6 * S, 35 * S));
+  }
+
   private static void addFaults(
-      List<Fault> faults, int round, int masters, int servers, int clients, Random random) {
+      List<Fault> faults, int round, int masters, Hardware hardware, int clients, Random random) {
+    int servers = hardware.hosts().size();
     int users = clients + 1; // the last machine repacks, as a client of its own
     int machines = masters + servers + users;
-    int victim = masters + random.nextInt(servers);
+    int victim = masters + random.nextInt(hardware.initialHosts());
     int count = 2 + random.nextInt(9);
     boolean damage = random.nextInt(3) > 0;
-    List<Fault.Kind> kinds = List.of(Fault.Kind.values());
-    List<Fault> mine = new ArrayList<>();
+
     for (int i = 0; i < count; i++) {
-      Fault.Kind kind = kinds.get(random.nextInt(kinds.size()));
+      Fault.Kind kind = ACCIDENTS.get(random.nextInt(ACCIDENTS.size()));
       if (kind.damage() && !damage) {
         continue;
       }
@@ -90,9 +131,7 @@ record Plan(
       long at = (long) (random.nextDouble() * WINDOW_NS);
       long most = kind == Fault.Kind.OUTAGE ? 400 : 60;
       long length = (long) (random.nextDouble() * random.nextDouble() * most * S);
-      mine.add(new Fault(round, at, kind, target, random.nextInt(1000), length));
+      faults.add(new Fault(round, at, kind, target, random.nextInt(1000), length));
     }
-    mine.sort((x, y) -> Long.compare(x.atNs(), y.atNs()));
-    faults.addAll(mine);
   }
 }

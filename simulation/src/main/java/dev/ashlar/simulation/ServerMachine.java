@@ -12,26 +12,35 @@ import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A machine that runs a chunk server with some disks. */
 final class ServerMachine extends Machine {
-  private static final long CAPACITY = 256L << 20;
-
-  private final ChunkServerConfig config;
+  private final Hardware.Host host;
+  private final IntFunction<ChunkServerConfig> configForDisks;
   private final DiskOptions options;
   private final SimNetwork network;
   private final Watch watch;
-  private final List<Bay> bays;
+  private final List<Bay> bays = new ArrayList<>();
+  private ChunkServerConfig config;
+  private boolean installed;
 
   /** Where one of its disks is. */
   final class Bay {
-    private SimDisk disk = newDisk();
+    private final long capacity;
+    private SimDisk disk;
     private @Nullable BlockStore store;
     private String refused = "";
+
+    Bay(long capacity) {
+      this.capacity = capacity;
+      disk = newDisk(capacity);
+    }
 
     SimDisk disk() {
       return disk;
@@ -60,29 +69,70 @@ final class ServerMachine extends Machine {
   }
 
   /**
+   * @param configForDisks the configuration for a given number of disks
    * @param watch wraps each store that is opened
    */
   ServerMachine(
-      ChunkServerConfig config,
+      Hardware.Host host,
+      IntFunction<ChunkServerConfig> configForDisks,
       DiskOptions options,
       Scheduler scheduler,
       SimNetwork network,
       Random random,
       Watch watch) {
-    super(config.name(), scheduler, random);
-    this.config = config;
+    super(host.name(), scheduler, random);
+    this.host = host;
+    this.configForDisks = configForDisks;
     this.options = options;
     this.network = network;
     this.watch = watch;
-    bays = config.disks().stream().map(_ -> new Bay()).toList();
+    host.capacities().forEach(capacity -> bays.add(new Bay(capacity)));
+    config = configForDisks.apply(bays.size());
+    installed = !host.spare();
   }
 
-  private SimDisk newDisk() {
-    return new SimDisk(random().nextLong() >>> 1, CAPACITY, new Random(random().nextLong()));
+  private SimDisk newDisk(long capacity) {
+    return new SimDisk(random().nextLong() >>> 1, capacity, new Random(random().nextLong()));
   }
 
   List<Bay> bays() {
     return bays;
+  }
+
+  Hardware.Host host() {
+    return host;
+  }
+
+  boolean servesAllDisks() {
+    return bays.stream().allMatch(bay -> bay.store() != null);
+  }
+
+  boolean installed() {
+    return installed;
+  }
+
+  /** Adds a spare host to the cluster. */
+  void install() {
+    installed = true;
+    start();
+  }
+
+  @Override
+  void start() {
+    if (installed) {
+      super.start();
+    }
+  }
+
+  /** Restarts the server with one more disk. */
+  void addDisk(long downNs) {
+    crash(false, downNs);
+    bays.add(new Bay(Hardware.drawCapacity(random())));
+    config = configForDisks.apply(bays.size());
+  }
+
+  void portClosed(boolean closed) {
+    network.portClosed(config.advertise(), closed);
   }
 
   /** All disks are replaced by empty ones. */
@@ -96,7 +146,7 @@ final class ServerMachine extends Machine {
         .after(
             1,
             () -> {
-              some.forEach(b -> b.disk = newDisk());
+              some.forEach(b -> b.disk = newDisk(b.capacity));
               start();
             });
   }

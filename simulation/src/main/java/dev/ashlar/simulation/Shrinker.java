@@ -52,7 +52,7 @@ final class Shrinker {
           new Plan(
               p.seed(),
               p.masters(),
-              p.servers(),
+              p.hardware(),
               p.clients(),
               p.policies(),
               rounds,

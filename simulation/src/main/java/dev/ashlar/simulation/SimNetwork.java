@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +39,7 @@ final class SimNetwork {
   private final Map<String, Endpoint> endpoints = new HashMap<>();
   private final Map<String, Long> last = new HashMap<>();
   private final Set<String> blocked = new LinkedHashSet<>();
+  private final Set<String> closedPorts = new HashSet<>();
   private final List<Packet> old = new ArrayList<>();
   private final Consumer<String> arrivals;
   private Weather weather = Weather.FAIR;
@@ -68,7 +70,17 @@ final class SimNetwork {
     blocked.remove(from + ">" + to);
   }
 
+  /** Refuses or accepts connections to an address; its machine can still open its own. */
+  void portClosed(String address, boolean closed) {
+    if (closed) {
+      closedPorts.add(address);
+    } else {
+      closedPorts.remove(address);
+    }
+  }
+
   void heal() {
+    closedPorts.clear();
     blocked.clear();
     weather = Weather.FAIR;
   }
@@ -191,7 +203,7 @@ final class SimNetwork {
   private void arrive(Call call) {
     String address = call.packet.to();
     Endpoint e = endpoints.get(address);
-    if (e == null) {
+    if (e == null || closedPorts.contains(address)) {
       call.refused("Nobody listens at " + address);
       return;
     }

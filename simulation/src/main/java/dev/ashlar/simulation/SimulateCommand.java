@@ -21,7 +21,7 @@ public final class SimulateCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "run whole clusters in one thread with faults drawn from seeds, and check them";
+    return "test simulated clusters under seeded faults";
   }
 
   @Override
@@ -32,9 +32,11 @@ public final class SimulateCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    Each seed stands for a cluster (masters, chunk servers, clients: the real ones, on simulated time, network and disks), what its clients do, and what goes wrong.
-    What clients read is compared with a model; after each round of faults the cluster must become whole again. A seed that breaks something is run again for
-    its trace, shrunk to few faults, and printed; the same seed always does the same, which the printed hash shows. Exit code 0 only if nothing broke.
+    Each seed defines a cluster (hosts, disks, start order), a workload, faults, and operator actions
+    such as reboots, growth and drains. The real servers and clients run on simulated time, network
+    and disks. Reads are compared with a model, health reports with the blocks on the disks, and the
+    cluster must recover after each round. A failing seed is replayed and reduced to a few faults.
+    The same seed always gives the same run and hash. Exits with 0 only if every seed passes.
     """;
   }
 
@@ -46,12 +48,12 @@ public final class SimulateCommand implements CliCommand {
   public Options options() {
     return new Options()
         .addOption(option("seeds", "N", "how many seeds to run, from --seed on (default 10)"))
-        .addOption(option("seed", "S", "the first seed, or the only one (default: by the clock)"))
+        .addOption(option("seed", "S", "the first seed, or the only one (default: random)"))
         .addOption(option("steps", "N", "rounds of faults and healing for each seed (default 3)"))
         .addOption(
             Option.builder()
                 .longOpt("first")
-                .desc("end with the first seed that breaks something, as it is")
+                .desc("stop at the first failing seed, without reducing it")
                 .get())
         .addOption(Option.builder().longOpt("verbose").desc("print every event").get());
   }
@@ -105,11 +107,11 @@ public final class SimulateCommand implements CliCommand {
     Simulation.Outcome again = Simulation.run(o.plan(), null);
     out.println(
         again.hash() == o.hash()
-            ? "  the same again, with the same hash"
-            : "  NOT the same again: hash " + Long.toHexString(again.hash()));
+            ? "  reproduced with the same hash"
+            : "  NOT reproduced: hash " + Long.toHexString(again.hash()));
     Simulation.Outcome least = new Shrinker(p -> Simulation.run(p, null), 60).shrink(o);
     out.println(
-        "  broken also with these faults alone ("
+        "  also fails with only these faults ("
             + least.plan().rounds()
             + " rounds): "
             + (least.violation() == null ? "" : least.violation().getMessage()));

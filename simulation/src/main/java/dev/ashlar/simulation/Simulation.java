@@ -24,6 +24,8 @@ final class Simulation {
   private final Cluster cluster;
   private final Auditor auditor;
   private final Workload checks;
+  private final HealthAudit health;
+  private final Operator operator;
 
   /**
    * @param violation what was broken, null if nothing was
@@ -41,9 +43,10 @@ final class Simulation {
     String line() {
       return String.format(
           Locale.ROOT,
-          "seed %d: hash %016x, %d events in %.1f simulated minutes, %d writes, %d reads, %d errors%s",
+          "seed %d: hash %016x, disks %s, %d events in %.1f simulated minutes, %d writes, %d reads, %d errors%s",
           plan.seed(),
           hash,
+          plan.hardware(),
           events,
           simulatedNs / 60e9,
           writes,
@@ -59,6 +62,8 @@ final class Simulation {
     scheduler = new Scheduler(trace);
     cluster = new Cluster(plan, scheduler, model, counts);
     auditor = new Auditor(cluster, scheduler);
+    health = new HealthAudit(cluster, scheduler, auditor, plan);
+    operator = new Operator(cluster, scheduler, auditor, plan);
     checks =
         new Workload(
             "audit", model, plan.policies(), new Random(plan.seed()), new Workload.Counts());
@@ -136,12 +141,18 @@ final class Simulation {
     long begun = scheduler.nowNs();
     List<Fault> faults = plan.faults().stream().filter(f -> f.round() == round).toList();
     for (Fault f : faults) {
-      scheduler.after(f.atNs(), () -> cluster.strike(f));
+      scheduler.after(
+          f.atNs(),
+          () -> {
+            cluster.strike(f);
+            operator.consider(f);
+          });
     }
-    pass(scheduler.nowNs() + Plan.windowNs() + S);
+    boolean damage = faults.stream().anyMatch(f -> f.kind().damage());
+    pass(scheduler.nowNs() + Plan.windowNs() + S, damage);
     for (Fault f : faults) {
       if (f.kind() == Fault.Kind.OUTAGE) {
-        pass(begun + f.atNs() + f.forNs() + S);
+        pass(begun + f.atNs() + f.forNs() + S, damage);
       }
     }
     trace.note(scheduler.nowNs(), "CALM after round " + round);
@@ -153,7 +164,7 @@ final class Simulation {
     }
     cluster.loads().forEach(l -> l.rest(true));
     await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
-    if (faults.stream().anyMatch(f -> f.kind().damage())) {
+    if (faults.stream().anyMatch(f -> f.kind().silent())) {
       scheduler.runUntil(scheduler.nowNs() + Cluster.SCRUB.toNanos() * 3 / 2);
     }
     becomeWhole(replace);
@@ -164,16 +175,24 @@ final class Simulation {
     if (auditor.ask((fs, world) -> checks.write(fs, world), 120 * S) == null) {
       throw new Violation("Nothing can be written though all is well");
     }
+    if (round == plan.seed() % plan.rounds()) {
+      health.drill(checks);
+      becomeWhole(replace);
+    }
     cluster.loads().forEach(l -> l.rest(false));
   }
 
   /** Lets time go by. Whatever happens meanwhile, nothing is lost, and nobody may say so. */
-  private void pass(long untilNs) {
+  private void pass(long untilNs, boolean damage) {
     while (scheduler.nowNs() < untilNs) {
       scheduler.runUntil(Math.min(untilNs, scheduler.nowNs() + 5 * S));
       ClusterStatus status = auditor.ask((fs, world) -> fs.status(), S);
       if (status != null) {
         nothingLost(status.redundancy());
+      }
+      operator.act();
+      if (!damage) {
+        health.sample();
       }
     }
   }
@@ -253,7 +272,9 @@ final class Simulation {
     if (files == null) {
       return "no list of files";
     }
-    String forgotten = model.forgotten(files);
-    return forgotten == null ? invariants.whole(files) : forgotten;
+    String fault = model.forgotten(files);
+    fault = fault != null ? fault : operator.finish();
+    fault = fault != null ? fault : invariants.whole(files);
+    return fault != null ? fault : health.unsettled();
   }
 }

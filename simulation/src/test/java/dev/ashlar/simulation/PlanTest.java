@@ -1,7 +1,9 @@
 package dev.ashlar.simulation;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -10,6 +12,22 @@ import org.junit.jupiter.api.Test;
 
 /** What is drawn from a seed. */
 class PlanTest {
+  @Test
+  void seedsCoverOneToFiveHostsAndEveryKindOfFault() {
+    List<Plan> plans = IntStream.range(0, 50).mapToObj(seed -> Plan.of(seed, 3)).toList();
+    assertTrue(
+        plans.stream()
+            .map(plan -> plan.hardware().initialHosts())
+            .toList()
+            .containsAll(List.of(1, 2, 3, 4, 5)));
+    assertEquals(
+        Set.of(Fault.Kind.values()),
+        plans.stream()
+            .flatMap(plan -> plan.faults().stream())
+            .map(Fault::kind)
+            .collect(Collectors.toSet()));
+  }
+
   /** Of the faults that may hit any machine. */
   @Test
   void everyMachineIsHit() {

@@ -1,0 +1,67 @@
+package dev.ashlar.simulation;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The storage hosts of a simulated cluster.
+ *
+ * @param hosts in machine order; a spare host, if any, is the last
+ */
+record Hardware(List<Host> hosts) {
+  private static final int MAX_UNEVEN_HOSTS = 5;
+  private static final List<Long> CAPACITIES =
+      List.of(128L << 20, 256L << 20, 256L << 20, 1L << 30);
+
+  /**
+   * @param capacities of its disks, in bytes
+   * @param spare whether it stays off until {@link Fault.Kind#ADD_HOST}
+   */
+  record Host(String name, String domain, List<Long> capacities, boolean spare) {}
+
+  /**
+   * Draws hardware with at least one disk more than the widest policy needs. Three of four draws
+   * have one to five hosts with unequal numbers of disks; the fourth has a host for every block.
+   */
+  static Hardware draw(int width, Random random) {
+    boolean uneven = random.nextInt(4) > 0;
+    int count = uneven ? 1 + random.nextInt(MAX_UNEVEN_HOSTS) : width + 1;
+    int[] disks = new int[count + 1];
+    Arrays.fill(disks, 1);
+    for (int extra = Math.max(0, width + 1 - count) + random.nextInt(3); extra > 0; extra--) {
+      disks[random.nextInt(count)]++;
+    }
+    disks[count] += random.nextInt(3);
+    boolean racks = uneven && random.nextInt(3) == 0;
+    int total = count + random.nextInt(2);
+    List<Host> hosts = new ArrayList<>();
+    for (int i = 0; i < total; i++) {
+      String name = "s" + (i + 1);
+      String domain = racks ? "rack" + (1 + random.nextInt(3)) : name;
+      List<Long> capacities = Stream.generate(() -> drawCapacity(random)).limit(disks[i]).toList();
+      hosts.add(new Host(name, domain, capacities, i == count));
+    }
+    return new Hardware(List.copyOf(hosts));
+  }
+
+  static long drawCapacity(Random random) {
+    return CAPACITIES.get(random.nextInt(CAPACITIES.size()));
+  }
+
+  /** Returns the number of hosts that run from the start. */
+  int initialHosts() {
+    return hosts.size() - (hosts.getLast().spare() ? 1 : 0);
+  }
+
+  /** Returns the disks per host, such as "3+1+2+(1)" with the spare host in parentheses. */
+  @Override
+  public String toString() {
+    return hosts.stream()
+        .map(host -> (host.spare() ? "(%s)" : "%s").formatted(host.capacities().size()))
+        .collect(Collectors.joining("+"));
+  }
+}

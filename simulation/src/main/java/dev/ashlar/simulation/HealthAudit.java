@@ -1,0 +1,186 @@
+package dev.ashlar.simulation;
+
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.RiskPage;
+import dev.ashlar.simulation.BlockCensus.Chunk;
+import dev.ashlar.simulation.BlockCensus.Disk;
+import dev.ashlar.simulation.BlockCensus.Unit;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Checks that {@code health} and {@code risk} tell the truth. */
+final class HealthAudit {
+  private static final long S = 1_000_000_000L;
+
+  /** Enough for the leader to notice a silent or unreachable server. */
+  private static final long DETECTION_NS = 16 * S;
+
+  /** Reasons that must disappear once all faults are over. */
+  private static final Set<String> TRANSIENT =
+      Set.of(
+          "SERVER_DOWN",
+          "SERVER_UNREACHABLE",
+          "SERVER_PARTLY_REACHABLE",
+          "MASTER_DOWN",
+          "DISK_FAILED",
+          "DISK_CLONED",
+          "DISK_UNAVAILABLE",
+          "DATA_DEGRADED",
+          "REBUILD_STALLED");
+
+  private final Cluster cluster;
+  private final Scheduler scheduler;
+  private final Auditor auditor;
+  private final List<Policy> policies;
+  private final Random random;
+
+  HealthAudit(Cluster cluster, Scheduler scheduler, Auditor auditor, Plan plan) {
+    this.cluster = cluster;
+    this.scheduler = scheduler;
+    this.auditor = auditor;
+    policies = plan.policies();
+    random = new Random(new SplittableRandom(plan.seed()).nextLong());
+  }
+
+  /**
+   * Compares the reported tolerance with the disks while clients write and blocks move. Skipped
+   * while a store is closed, which the leader may not know yet. Not for rounds that damage disks.
+   */
+  void sample() {
+    Set<Chunk> chunks = BlockCensus.committed(cluster);
+    HealthReport report = auditor.ask((fs, _) -> fs.health(), S / 10);
+    chunks.retainAll(BlockCensus.committed(cluster));
+    if (report != null && cluster.servers().stream().allMatch(ServerMachine::servesAllDisks)) {
+      new BlockCensus(cluster.servers(), chunks).verify(report.tolerance());
+    }
+  }
+
+  /** Returns why a cluster without faults is not yet as healthy as its hardware allows, or null. */
+  @Nullable String unsettled() {
+    HealthReport report = auditor.ask((fs, _) -> fs.health(), 60 * S);
+    if (report == null) {
+      return "no health report";
+    }
+    for (HealthReason reason : report.reasons()) {
+      if (reason.severity() == HealthReason.Severity.ERROR || TRANSIENT.contains(reason.code())) {
+        return reason.toString();
+      }
+    }
+    Set<Chunk> chunks = BlockCensus.committed(cluster);
+    BlockCensus census = new BlockCensus(cluster.servers(), chunks);
+    census.verify(report.tolerance());
+    for (Unit unit : List.of(Unit.DISK, Unit.DOMAIN)) {
+      int best =
+          policies.stream()
+              .mapToInt(policy -> bestTolerance(policy, unit, census.disks()))
+              .min()
+              .orElseThrow();
+      if (!chunks.isEmpty() && unit.tolerated(report.tolerance()) < best) {
+        return "%s, but an even spread tolerates %s of unit %s".formatted(report, best, unit);
+      }
+    }
+    return null;
+  }
+
+  /** Deals the blocks out to the units in turn, and counts the fullest units that may fail. */
+  private static int bestTolerance(Policy policy, Unit unit, List<Disk> disks) {
+    List<Long> sizes =
+        disks.stream()
+            .collect(Collectors.groupingBy(unit::of, Collectors.counting()))
+            .values()
+            .stream()
+            .sorted(Comparator.reverseOrder())
+            .toList();
+    int[] blocks = new int[sizes.size()];
+    for (int i = 0, left = Math.min(policy.width(), disks.size());
+        left > 0;
+        i = (i + 1) % blocks.length) {
+      if (blocks[i] < sizes.get(i)) {
+        blocks[i]++;
+        left--;
+      }
+    }
+    for (int i = 1; i < blocks.length; i++) {
+      blocks[i] += blocks[i - 1];
+    }
+    return (int) Arrays.stream(blocks).filter(lost -> lost <= policy.m()).count();
+  }
+
+  /**
+   * Takes as many hosts or domains out of a settled cluster as health allows, but at least one. If
+   * health or risk called that loss harmless, every file must be read. Then checks the health of
+   * the degraded cluster, and brings the hosts back.
+   */
+  void drill(Workload reader) {
+    Unit unit = random.nextBoolean() ? Unit.HOST : Unit.DOMAIN;
+    int tolerated = unit.tolerated(require((fs, _) -> fs.health()).tolerance());
+    BlockCensus census = new BlockCensus(cluster.servers(), BlockCensus.committed(cluster));
+    List<String> names = new ArrayList<>(census.names(unit));
+    Collections.shuffle(names, random);
+    List<String> lostNames = names.subList(0, Math.max(1, tolerated));
+    List<Disk> lost =
+        census.disks().stream().filter(disk -> lostNames.contains(unit.of(disk))).toList();
+    long[] ids = lost.stream().mapToLong(Disk::id).toArray();
+    boolean harmless = require((fs, _) -> fs.risk(ids, RiskPage.Cursor.START)).files().isEmpty();
+    if (tolerated > 0 && !harmless) {
+      throw new Violation("Health and risk disagree on the loss of " + lostNames);
+    }
+    List<ServerMachine> victims =
+        cluster.servers().stream()
+            .filter(server -> lost.stream().anyMatch(disk -> disk.host().equals(server.name())))
+            .toList();
+    boolean closePorts = cluster.servers().size() > 1 && random.nextInt(3) == 0;
+    scheduler
+        .trace()
+        .note(scheduler.nowNs(), "DRILL: " + lostNames + (closePorts ? " unreachable" : " off"));
+    victims.forEach(
+        closePorts ? server -> server.portClosed(true) : server -> server.crash(true, -1));
+    if (harmless) {
+      List<String> unreadable = require(reader::unreadable);
+      if (!unreadable.isEmpty()) {
+        throw new Violation(
+            "A loss that was called harmless is not: %s need %s".formatted(unreadable, lostNames));
+      }
+    }
+    checkDegraded(victims, closePorts ? "SERVER_UNREACHABLE" : "SERVER_DOWN");
+    cluster.calm();
+    victims.forEach(Machine::start);
+    scheduler.runUntil(scheduler.nowNs() + 5 * S);
+  }
+
+  private void checkDegraded(List<ServerMachine> victims, String expectedCode) {
+    scheduler.runUntil(scheduler.nowNs() + DETECTION_NS);
+    Set<Chunk> chunks = BlockCensus.committed(cluster);
+    HealthReport report = require((fs, _) -> fs.health());
+    chunks.retainAll(BlockCensus.committed(cluster));
+    if (report.reasons().stream().noneMatch(reason -> reason.code().equals(expectedCode))) {
+      throw new Violation("Health does not report " + expectedCode + ": " + report);
+    }
+    List<ServerMachine> survivors =
+        cluster.servers().stream().filter(server -> !victims.contains(server)).toList();
+    BlockCensus census = new BlockCensus(survivors, chunks);
+    census.verify(report.tolerance());
+    if (!census.unreadable(_ -> false).isEmpty()
+        && report.verdict() != HealthReason.Severity.ERROR) {
+      throw new Violation("Data is unreadable, but health is not ERROR: " + report);
+    }
+  }
+
+  private <T> T require(Auditor.Job<T> job) {
+    T result = auditor.ask(job, 600 * S);
+    if (result == null) {
+      throw new Violation("The cluster does not answer during a failure drill");
+    }
+    return result;
+  }
+}

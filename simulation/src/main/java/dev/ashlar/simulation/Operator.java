@@ -1,0 +1,103 @@
+package dev.ashlar.simulation;
+
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.Policy;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Drains hardware and announces maintenance, through the same requests as the command line. */
+final class Operator {
+  private static final long S = 1_000_000_000L;
+
+  private final Cluster cluster;
+  private final Scheduler scheduler;
+  private final Auditor auditor;
+  private final int width;
+  private @Nullable Action action;
+  private boolean acknowledged;
+
+  /**
+   * @param kind "server" or "disk"
+   * @param drained the disks that must end up empty
+   */
+  private record Action(String kind, String verb, List<String> arguments, List<SimDisk> drained) {}
+
+  Operator(Cluster cluster, Scheduler scheduler, Auditor auditor, Plan plan) {
+    this.cluster = cluster;
+    this.scheduler = scheduler;
+    this.auditor = auditor;
+    width = plan.policies().stream().mapToInt(Policy::width).max().orElseThrow();
+  }
+
+  /** Plans the round's action if the fault calls for one. A drain leaves enough disks in use. */
+  void consider(Fault fault) {
+    if (action != null
+        || !(cluster.machines().get(fault.target()) instanceof ServerMachine server)) {
+      return;
+    }
+    if (fault.kind() == Fault.Kind.MAINTENANCE) {
+      action = new Action("server", "maintenance", List.of(server.name(), "90000"), List.of());
+    } else if (fault.kind() == Fault.Kind.DRAIN) {
+      List<SimDisk> disks = server.bays().stream().map(ServerMachine.Bay::disk).toList();
+      SimDisk disk = disks.get(fault.a() % disks.size());
+      boolean wholeServer = fault.a() % 5 > 1 && bays().count() - disks.size() >= width;
+      action =
+          wholeServer
+              ? new Action("server", "drain", List.of(server.name()), disks)
+              : new Action("disk", "drain", List.of(DiskName.id(disk.disk())), List.of(disk));
+    }
+  }
+
+  /**
+   * Sends the planned action unless it was acknowledged. During faults it may fail or be refused.
+   */
+  void act() {
+    Action planned = action;
+    if (planned != null && !acknowledged) {
+      acknowledged = send(planned.kind() + "-" + planned.verb(), planned.arguments(), S);
+    }
+  }
+
+  /**
+   * Ends the action once its disks are empty, by putting the hardware back into use.
+   *
+   * @return what is still to happen, or null
+   */
+  @Nullable String finish() {
+    Action planned = action;
+    if (planned == null) {
+      return null;
+    }
+    List<ServerMachine.Bay> drained =
+        bays().filter(bay -> planned.drained().contains(bay.disk())).toList();
+    if (!drained.isEmpty()) {
+      act();
+    }
+    for (ServerMachine.Bay bay : drained) {
+      BlockStore store = bay.store();
+      if (store == null || store.report().blocks() > 0) {
+        return "drained disk " + DiskName.id(bay.disk().disk()) + " still holds blocks";
+      }
+    }
+    boolean replaced = planned.kind().equals("disk") && drained.isEmpty();
+    if (replaced || send(planned.kind() + "-resume", planned.arguments().subList(0, 1), 60 * S)) {
+      action = null;
+      acknowledged = false;
+    }
+    return "resuming " + planned.kind() + " " + planned.arguments().getFirst();
+  }
+
+  private Stream<ServerMachine.Bay> bays() {
+    return cluster.servers().stream().flatMap(server -> server.bays().stream());
+  }
+
+  private boolean send(String command, List<String> arguments, long limitNs) {
+    String answer = auditor.ask((fs, _) -> fs.administer(command, arguments), limitNs);
+    scheduler
+        .trace()
+        .note(scheduler.nowNs(), "OPERATOR " + command + " " + arguments + ": " + answer);
+    return answer != null;
+  }
+}
