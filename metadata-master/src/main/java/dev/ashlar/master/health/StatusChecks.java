@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.state.content.SpaceReserve;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
@@ -30,7 +31,7 @@ public final class StatusChecks {
 
   private StatusChecks(ClusterStatus status, ClusterView view) {
     this.status = status;
-    this.view = view;
+    this.view = SpaceReserve.excludedFrom(view);
   }
 
   /** Checks the leader's status. */
@@ -207,7 +208,8 @@ public final class StatusChecks {
   }
 
   static boolean isFull(Disk disk) {
-    return disk.state().equals("full") || disk.freeBytes() < Placement.MIN_FREE_BYTES;
+    return disk.state().equals("full")
+        || disk.freeBytes() < Placement.MIN_FREE_BYTES + SpaceReserve.bytes(disk.capacityBytes());
   }
 
   static String name(Disk disk) {

@@ -99,6 +99,13 @@ final class StatusChecksTest {
   }
 
   @Test
+  void diskWithOnlyTheCompactionReserveLeftIsFull() {
+    cluster("up");
+    disks.add(new Disk(9, "s1", "/e", "up", 100 * GIB, 99 * GIB, GIB, 0, ""));
+    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL]", verdict());
+  }
+
+  @Test
   void failedDiskWarnsUntilItIsReplaced() {
     cluster("up", "up", "failed");
     assertEquals("WARN [DISK_FAILED]", verdict());
