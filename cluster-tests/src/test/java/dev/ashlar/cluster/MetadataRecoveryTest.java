@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -122,5 +123,38 @@ final class MetadataRecoveryTest {
       expect(fs, "afterwards");
       cluster.run("fsck", "--verify").mustSucceed();
     }
+  }
+
+  @Test
+  void blocksMovedAfterTheBackupAreFoundAgain() throws Exception {
+    Path backup = dir.resolve("backup");
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 6);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      put(fs, "kept");
+      awaitBlocks(fs, 3);
+      cluster.run("metadata", "backup", backup.toString()).mustSucceed();
+      List<String> holders = holders(fs);
+      for (String server : holders) {
+        fs.administer("server-drain", List.of(server));
+      }
+      InProcessCluster.await("the drain", () -> Collections.disjoint(holders, holders(fs)));
+      cluster.stopMasters();
+      LocalCluster.deleteTree(cluster.masterDir(1));
+      RestoredDirectory.create(backup, cluster.masterDir(1));
+      cluster.start();
+      fs.recovery(new RecoveryRequest.Accept(), MasterReply.Text.class);
+      InProcessCluster.await(
+          "the rebuild",
+          () -> holders(fs).containsAll(holders) && fs.status().redundancy().missingBlocks() == 0);
+      expect(fs, "kept");
+    }
+  }
+
+  private static List<String> holders(AshlarFileSystem fs) throws AshlarException {
+    return fs.status().disks().stream()
+        .filter(d -> d.blocks() > 0)
+        .map(ClusterStatus.Disk::server)
+        .toList();
   }
 }
