@@ -108,6 +108,14 @@ class LayeringTest {
           .areAssignableTo(Thread.class);
 
   @ArchTest
+  static final ArchRule VOLUMES_USE_ONLY_THE_PUBLIC_CLIENT =
+      never("dev.ashlar.volume..", MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
+
+  @ArchTest
+  static final ArchRule VOLUME_ENGINE_KNOWS_NO_CLUSTER =
+      never("dev.ashlar.volume.[log|map|engine]..", CLIENT, CLI, "java.net..", "java.nio.file..");
+
+  @ArchTest
   static final ArchRule NO_CYCLES = slices().matching("dev.ashlar.(*)..").should().beFreeOfCycles();
 
   private static ArchRule never(String from, String... to) {

@@ -3,6 +3,7 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.ClientCommands;
+import dev.ashlar.volume.cli.VolumeCommand;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
@@ -59,6 +60,8 @@ public final class Main {
         new Program.Section(
             "Try it", List.of(new DemoCommand(), new UpCommand(), new DownCommand())));
     sections.addAll(ClientCommands.sections());
+    sections.add(
+        new Program.Section("Block volumes", List.of(new VolumeCommand(), new NbdCommand())));
     sections.add(
         new Program.Section(
             "Servers of a real cluster",

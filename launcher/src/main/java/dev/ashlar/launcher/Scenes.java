@@ -50,6 +50,9 @@ final class Scenes {
             List.of("du"),
             List.of("df", "-h"),
             List.of("mv", "/a/f", "/a/b"),
+            List.of("volume", "import", file.toString(), "rehearsal"),
+            List.of("volume", "list"),
+            List.of("volume", "rm", "rehearsal"),
             List.of("wait-healthy"),
             List.of("status", "--json"),
             List.of("rm", "-r", "/a"))) {

@@ -1,0 +1,176 @@
+package dev.ashlar.launcher;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.nbd.Exports;
+import dev.ashlar.volume.nbd.NbdServer;
+import dev.ashlar.volume.nbd.VolumeExports;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.List;
+import org.apache.commons.cli.Option;
+import org.apache.commons.cli.Options;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** {@code ashlar nbd}: runs an NBD gateway in the foreground. */
+final class NbdCommand implements CliCommand {
+  private static final Logger LOG = LoggerFactory.getLogger(NbdCommand.class);
+  private static final String DEFAULT_ADDRESS = "127.0.0.1:10809";
+  private static final Duration DEFAULT_IO_TIMEOUT = Duration.ofMinutes(10);
+  private static final long MIN_MEMORY_BYTES = 8L << 20;
+
+  @Override
+  public String name() {
+    return "nbd";
+  }
+
+  @Override
+  public String summary() {
+    return "serve the volumes as Network Block Devices";
+  }
+
+  @Override
+  public String arguments() {
+    return "[--listen HOST:PORT | --socket PATH] [--read-only]";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Exports each volume as NAME and each snapshot, read-only, as NAME@SNAP. Runs in the foreground
+    and stores nothing locally. One gateway writes a volume at a time; another can take over about
+    15 seconds after it dies. There is no authentication or TLS: listen on a trusted network only.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOption(value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
+        .addOption(value("socket", "PATH", "listen on a Unix socket instead"))
+        .addOption(
+            null, "read-only", false, "refuse writes; serve each volume as it was when attached")
+        .addOption(
+            value(
+                "memory",
+                "SIZE",
+                "for write buffers and map caches; default "
+                    + Sizes.human(Volumes.DEFAULT_MEMORY_BYTES)))
+        .addOption(
+            value(
+                "io-timeout",
+                "DURATION",
+                "how long I/O waits for unavailable servers; default "
+                    + DEFAULT_IO_TIMEOUT.toMinutes()
+                    + "m"));
+  }
+
+  private static Option value(String name, String argument, String description) {
+    return Option.builder().longOpt(name).hasArg().argName(argument).desc(description).get();
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of("bin/ashlar nbd", "bin/ashlar nbd --socket /run/ashlar/nbd.sock --read-only");
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    var _ = in.operands(0, 0, "options only; the gateway serves all volumes");
+    SocketAddress address = address(in);
+    String where = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
+    long memory = memory(in);
+    Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(Connection.config(in))) {
+      String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
+      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
+      volumes.requireSupport();
+      Logs.toStandardError();
+      VolumeExports exports = new VolumeExports(volumes, in.has("read-only"), memory);
+      NbdServer server = listen(address, where, exports);
+      LOG.info(
+          "Serving volumes at {}",
+          in.has("socket") ? "nbd+unix:///NAME?socket=" + where : "nbd://" + where + "/NAME");
+      Serving.untilStopped(() -> {
+        var _ = exports.takeFlushFailure(); // earlier ones have been logged
+        server.close();
+        fs.close();
+        if (exports.takeFlushFailure()) {
+          throw new FailedException("A volume could not be flushed");
+        }
+      });
+      return ExitCode.GOOD;
+    }
+  }
+
+  private static NbdServer listen(SocketAddress address, String where, Exports exports)
+      throws FailedException {
+    try {
+      return NbdServer.start(address, exports, NbdServer.STALL_TIMEOUT);
+    } catch (IOException e) {
+      throw new FailedException(
+          "Cannot listen on "
+              + where
+              + ": "
+              + Program.explain(e)
+              + "; choose another --listen or --socket",
+          e);
+    }
+  }
+
+  private static SocketAddress address(Invocation in) throws UsageException {
+    String socket = in.text("socket");
+    if (socket != null) {
+      if (in.has("listen") || socket.isEmpty()) {
+        throw new UsageException("Give either --listen HOST:PORT or --socket PATH");
+      }
+      return UnixDomainSocketAddress.of(socket);
+    }
+    String text = in.text("listen", DEFAULT_ADDRESS);
+    int colon = text.lastIndexOf(':');
+    if (colon < 1) {
+      throw new UsageException(
+          "--listen takes HOST:PORT, such as " + DEFAULT_ADDRESS + ", not '" + text + "'");
+    }
+    int port = Invocation.integer("The port of --listen", text.substring(colon + 1), 1, 65535);
+    try {
+      return new InetSocketAddress(InetAddress.getByName(text.substring(0, colon)), port);
+    } catch (UnknownHostException e) {
+      throw new UsageException("--listen: the host of '" + text + "' is unknown", e);
+    }
+  }
+
+  private static long memory(Invocation in) throws UsageException {
+    String text = in.text("memory");
+    long limit = Runtime.getRuntime().maxMemory() / 3 * 2;
+    try {
+      long bytes = text == null ? Math.min(limit, Volumes.DEFAULT_MEMORY_BYTES) : Sizes.parse(text);
+      if (bytes < MIN_MEMORY_BYTES || bytes > limit) {
+        throw new UsageException(
+            "--memory must be from "
+                + Sizes.human(MIN_MEMORY_BYTES)
+                + " to "
+                + Sizes.human(limit)
+                + "; for more, enlarge the heap, as in ASHLAR_JAVA_OPTS=-Xmx8g");
+      }
+      return bytes;
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--memory: " + e.getMessage(), e);
+    }
+  }
+}

@@ -1,0 +1,164 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Volume;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A volume or snapshot that this process serves. Operations wait out temporary failures of the
+ * cluster, because a file system treats one I/O error as fatal.
+ */
+public final class AttachedVolume implements BlockDevice, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(AttachedVolume.class);
+  private static final Duration DETACH_CLEANING = Duration.ofSeconds(2);
+
+  private final Volume volume;
+  private final World world;
+  private final Duration ioTimeout;
+  private final Runnable release;
+  private final @Nullable Writing writing;
+
+  /** The parts that only a writable volume has. */
+  record Writing(LeasedLog log, Maintenance maintenance) {}
+
+  @FunctionalInterface
+  private interface Query<T> {
+    T run() throws AshlarException;
+  }
+
+  @FunctionalInterface
+  private interface Action {
+    void run() throws AshlarException;
+  }
+
+  AttachedVolume(
+      Volume volume, World world, Duration ioTimeout, Runnable release, @Nullable Writing writing) {
+    this.volume = volume;
+    this.world = world;
+    this.ioTimeout = ioTimeout;
+    this.release = release;
+    this.writing = writing;
+  }
+
+  /** Whether another process has taken over. Every operation then fails with LEASE_LOST. */
+  public boolean isFenced() {
+    return writing != null && writing.log.isFenced();
+  }
+
+  @Override
+  public long size() {
+    return volume.size();
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return volume.isReadOnly();
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    retry(() -> {
+      volume.read(offset, target);
+      checkLease(); // a successor may have punched the log while this process was paused
+    });
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    change(() -> volume.write(offset, source));
+  }
+
+  @Override
+  public void trim(long offset, long length) throws AshlarException {
+    change(() -> volume.trim(offset, length));
+  }
+
+  @Override
+  public void flush() throws AshlarException {
+    retry(volume::flush);
+  }
+
+  @Override
+  public Allocation allocation(long offset, long length) throws AshlarException {
+    return retryQuery(() -> volume.allocation(offset, length));
+  }
+
+  void resize(long size) throws AshlarException {
+    change(() -> volume.resize(size));
+  }
+
+  private void change(Action action) throws AshlarException {
+    if (writing != null) {
+      writing.maintenance.noteWrite();
+    }
+    retry(action);
+  }
+
+  private void retry(Action action) throws AshlarException {
+    var _ =
+        retryQuery(() -> {
+          action.run();
+          return true;
+        });
+  }
+
+  private <T> T retryQuery(Query<T> query) throws AshlarException {
+    Deadline deadline = new Deadline(world, ioTimeout);
+    while (true) {
+      try {
+        checkLease();
+        return query.run();
+      } catch (AshlarException e) {
+        boolean temporary =
+            switch (e.code()) {
+              case RETRY, TIMEOUT, UNAVAILABLE, NOT_LEADER, DATA_AWAY, SESSION_EXPIRED -> true;
+              default -> false;
+            };
+        if (!temporary || !deadline.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private void checkLease() throws AshlarException {
+    if (writing != null) {
+      writing.log.checkLease();
+    }
+  }
+
+  /** Flushes and detaches. The volume is detached even if the flush fails. */
+  @Override
+  public void close() throws AshlarException {
+    try {
+      if (writing != null) {
+        writing.maintenance.stop();
+        flush();
+        cleanBriefly();
+      }
+    } finally {
+      release.run();
+    }
+  }
+
+  /** Nothing cleans a detached volume, so this is the last chance to free what was trimmed. */
+  private void cleanBriefly() {
+    Deadline deadline = new Deadline(world, DETACH_CLEANING);
+    try {
+      boolean more = true;
+      while (more && !deadline.expired()) {
+        more = volume.clean(true);
+      }
+      volume.checkpoint();
+    } catch (AshlarException e) {
+      LOG.warn(
+          "Cleaning before detach failed and will resume at the next attach: {}", e.getMessage());
+    }
+  }
+}

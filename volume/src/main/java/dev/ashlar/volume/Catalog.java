@@ -1,0 +1,171 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** The directory of volume logs, and the extended attributes on them. */
+final class Catalog {
+  static final String DIRECTORY = "/.volumes";
+  static final int FILE_MODE = 0600;
+
+  /** A random token and a description of the latest writer. */
+  static final String WRITER = "system.volume.writer";
+
+  /** The name of the snapshot that a clone was made from. */
+  static final String ORIGIN = "system.volume.origin";
+
+  /** A size that the current writer is asked to grow the volume to. */
+  static final String GROW_TO = "system.volume.grow-to";
+
+  private static final String TEMPORARY_PREFIX = ".unfinished-";
+  private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
+  private static final int PAGE_ENTRIES = 200;
+
+  final AshlarFileSystem fs;
+  final World world;
+
+  Catalog(AshlarFileSystem fs, World world) {
+    this.fs = fs;
+    this.world = world;
+  }
+
+  /** The inode of the directory, which is created on first use. */
+  long directory() throws AshlarException {
+    return fs.mkdirs(DIRECTORY, 0700).inode();
+  }
+
+  Optional<Attr> find(VolumeName name) throws AshlarException {
+    return resolve(DIRECTORY + "/" + name);
+  }
+
+  Attr get(VolumeName name) throws AshlarException {
+    return find(name)
+        .orElseThrow(() ->
+            new AshlarException(
+                ErrorCode.NOT_FOUND,
+                name.title()
+                    + " does not exist; see 'ashlar volume "
+                    + (name.isSnapshot() ? "info " + name.volume() : "list")
+                    + "'"));
+  }
+
+  void requireAbsent(VolumeName name) throws AshlarException {
+    if (find(name).isPresent()) {
+      throw new AshlarException(
+          ErrorCode.EXISTS,
+          name.title() + " already exists; choose another name or remove it first");
+    }
+  }
+
+  private Optional<Attr> resolve(String path) throws AshlarException {
+    try {
+      return Optional.of(fs.resolve(path).attr());
+    } catch (AshlarException e) {
+      rethrowUnlessMissing(e);
+      return Optional.empty();
+    }
+  }
+
+  /** The entries whose names continue {@code prefix}, in order. */
+  List<MasterReply.Entry> entries(String prefix) throws AshlarException {
+    List<MasterReply.Entry> found = new ArrayList<>();
+    Optional<Attr> directory = resolve(DIRECTORY);
+    for (boolean more = directory.isPresent(); more; ) {
+      MasterReply.Entries page =
+          fs.readdir(
+              directory.orElseThrow().inode(),
+              found.isEmpty() ? prefix : found.getLast().name(),
+              PAGE_ENTRIES);
+      for (MasterReply.Entry entry : page.entries()) {
+        if (!entry.name().startsWith(prefix)) {
+          return found;
+        }
+        found.add(entry);
+      }
+      more = page.more();
+    }
+    return found;
+  }
+
+  List<MasterReply.Entry> snapshots(VolumeName name) throws AshlarException {
+    return entries(name + "@");
+  }
+
+  /** How much of a volume's log existed when its newest snapshot, or its origin, was taken. */
+  long sharedLogBytes(VolumeName name, long inode) throws AshlarException {
+    long shared = snapshots(name).stream().mapToLong(entry -> entry.attr().size()).max().orElse(0);
+    Optional<VolumeName> origin = attribute(inode, ORIGIN).flatMap(VolumeName::tryParse);
+    return shared > 0 || origin.isEmpty() ? shared : find(origin.get()).map(Attr::size).orElse(0L);
+  }
+
+  /** Describes the process that holds the lease of a log. */
+  Optional<String> writer(long inode) throws AshlarException {
+    Optional<String> host = fs.leaseHolder(inode);
+    return host.isEmpty()
+        ? host
+        : Optional.of(
+            attribute(inode, WRITER)
+                    .map(text -> text.substring(text.indexOf(' ') + 1))
+                    .orElse("a client")
+                + " on "
+                + host.get());
+  }
+
+  String newToken() {
+    return Long.toHexString(world.secure().nextLong());
+  }
+
+  String temporaryName() {
+    return TEMPORARY_PREFIX + newToken();
+  }
+
+  /** Removes the logs of imports and rollbacks that were killed. */
+  void removeAbandoned() throws AshlarException {
+    for (MasterReply.Entry entry : entries(TEMPORARY_PREFIX)) {
+      try {
+        if (world.wallNs() - entry.attr().changedNs() > ABANDONED_AFTER_NS
+            && fs.leaseHolder(entry.attr().inode()).isEmpty()) {
+          fs.unlink(directory(), entry.name());
+        }
+      } catch (AshlarException e) {
+        rethrowUnlessMissing(e);
+      }
+    }
+  }
+
+  Optional<String> attribute(long inode, String name) throws AshlarException {
+    try {
+      return Optional.of(new String(fs.getxattr(inode, name), StandardCharsets.UTF_8));
+    } catch (AshlarException e) {
+      rethrowUnlessMissing(e);
+      return Optional.empty();
+    }
+  }
+
+  void setAttribute(long inode, String name, String value) throws AshlarException {
+    fs.setxattr(inode, name, value.getBytes(StandardCharsets.UTF_8), false, false);
+  }
+
+  void removeAttribute(long inode, String name) throws AshlarException {
+    try {
+      fs.removexattr(inode, name);
+    } catch (AshlarException e) {
+      rethrowUnlessMissing(e);
+    }
+  }
+
+  private static void rethrowUnlessMissing(AshlarException e) throws AshlarException {
+    if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NO_ATTRIBUTE) {
+      throw e;
+    }
+  }
+}

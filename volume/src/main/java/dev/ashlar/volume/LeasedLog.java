@@ -1,0 +1,215 @@
+package dev.ashlar.volume;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.LogFile;
+import java.nio.ByteBuffer;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A log file under a write lease.
+ *
+ * <p>Every writer stores a random token on the file. If the lease expires during a pause or a
+ * partition and the token is still there, nobody else has attached: the lease is taken again and
+ * the failed call reports RETRY. Otherwise this writer is fenced for good.
+ */
+final class LeasedLog implements LogFile, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
+
+  private final Catalog catalog;
+  private final AshlarFileSystem fs;
+  private final VolumeName name;
+  private final String token;
+  private final ReentrantLock renewal = new ReentrantLock();
+  private volatile FileHandle handle;
+  private volatile long committedSize;
+  private volatile long writtenSize;
+  private volatile boolean reserveAllowed;
+  private volatile boolean fenced;
+
+  /** The handle that received the changes since the last sync; they are lost with its lease. */
+  private @Nullable FileHandle changed;
+
+  @FunctionalInterface
+  private interface Call {
+    void run(FileHandle handle) throws AshlarException;
+  }
+
+  private LeasedLog(Catalog catalog, VolumeName name, FileHandle handle, String writer) {
+    this.catalog = catalog;
+    this.name = name;
+    this.handle = handle;
+    fs = catalog.fs;
+    token = catalog.newToken() + " " + writer;
+    committedSize = handle.size();
+    writtenSize = committedSize;
+  }
+
+  /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
+  static LeasedLog acquire(Catalog catalog, VolumeName name, long inode, String writer)
+      throws AshlarException {
+    FileHandle handle = catalog.fs.open(inode, OpenMode.WRITE);
+    try {
+      LeasedLog log = new LeasedLog(catalog, name, handle, writer);
+      catalog.setAttribute(inode, Catalog.WRITER, log.token);
+      catalog.fs.checkLease(handle);
+      return log;
+    } catch (AshlarException | RuntimeException e) {
+      catalog.fs.abort(handle);
+      throw e;
+    }
+  }
+
+  long inode() {
+    return handle.inode();
+  }
+
+  boolean isFenced() {
+    return fenced;
+  }
+
+  /** Fails unless this is still the only writer. Free while the lease was renewed recently. */
+  void checkLease() throws AshlarException {
+    call(handle, fs::checkLease);
+  }
+
+  @Override
+  public long size() {
+    return committedSize;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    call(handle, current -> fs.read(current, offset, target));
+    if (target.hasRemaining()) {
+      throw Blocks.corrupt("data", offset / BLOCK_BYTES);
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    long end = Math.max(writtenSize, offset + source.remaining());
+    writtenSize = end;
+    change(current -> {
+      // A handle keeps its data after a failure. Writing it again would take twice the space.
+      if (offset >= current.size()) {
+        fs.write(current, offset, source);
+      }
+    });
+  }
+
+  @Override
+  public void punch(long offset, long length) throws AshlarException {
+    change(current -> fs.punchHole(current, offset, length));
+  }
+
+  @Override
+  public void sync() throws AshlarException {
+    change(current -> committedSize = fs.fsync(current).size());
+    changed = null;
+  }
+
+  @Override
+  public void useReserve(boolean allowed) {
+    reserveAllowed = allowed;
+  }
+
+  private void change(Call action) throws AshlarException {
+    FileHandle target = changed != null ? changed : handle;
+    changed = null; // after a failure the caller starts over
+    call(
+        target,
+        current -> {
+          fs.useReserve(current, reserveAllowed);
+          action.run(current);
+        });
+    changed = target;
+  }
+
+  private void call(FileHandle used, Call action) throws AshlarException {
+    requireNotFenced();
+    try {
+      action.run(used);
+    } catch (AshlarException e) {
+      boolean leaseGone =
+          switch (e.code()) {
+            case LEASE_LOST, STALE_EPOCH, SESSION_EXPIRED, NOT_FOUND -> true;
+            default -> fenced || !used.equals(handle);
+          };
+      if (!leaseGone) {
+        throw e;
+      }
+      renew(used);
+      requireNotFenced();
+      throw new AshlarException(
+          ErrorCode.RETRY, "The lease of volume " + name + " expired; try again", e);
+    }
+  }
+
+  private void renew(FileHandle expired) throws AshlarException {
+    renewal.lock();
+    try {
+      if (fenced || !expired.equals(handle)) {
+        return;
+      }
+      if (!ownsToken()) {
+        fenced = true;
+        return;
+      }
+      FileHandle renewed = fs.open(inode(), OpenMode.WRITE);
+      FileHandle unused = renewed;
+      try {
+        fenced = !ownsToken() || renewed.size() < committedSize || renewed.size() > writtenSize;
+        if (!fenced) {
+          handle = renewed;
+          unused = expired;
+          LOG.warn("The lease of volume {} expired and was taken again; no write was lost", name);
+        }
+      } finally {
+        fs.abort(unused);
+      }
+    } catch (AshlarException e) {
+      // If another writer holds the lease, the next attempt finds its token.
+      if (e.code() != ErrorCode.LEASE_LOST) {
+        throw e;
+      }
+    } finally {
+      renewal.unlock();
+    }
+  }
+
+  private boolean ownsToken() throws AshlarException {
+    return catalog.attribute(inode(), Catalog.WRITER).filter(token::equals).isPresent();
+  }
+
+  private void requireNotFenced() throws AshlarException {
+    if (fenced) {
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST,
+          "Volume "
+              + name
+              + " was taken over or removed by another process, so this one is fenced; reconnect to attach it again");
+    }
+  }
+
+  /** Releases the lease and drops changes that were not synced. */
+  @Override
+  public void close() {
+    renewal.lock();
+    try {
+      fenced = true;
+      fs.abort(handle);
+    } finally {
+      renewal.unlock();
+    }
+  }
+}

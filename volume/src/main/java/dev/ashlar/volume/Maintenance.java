@@ -1,0 +1,134 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.Volume;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The two background threads of a writable volume: one writes the log, the other cleans it. */
+final class Maintenance {
+  private static final Logger LOG = LoggerFactory.getLogger(Maintenance.class);
+
+  /**
+   * The interval of automatic flushes and of catalog checks, and the time until a volume is idle.
+   */
+  private static final long INTERVAL_NS = 1_000_000_000;
+
+  private static final long CLEANER_POLL_NS = 100_000_000;
+  private static final long STOP_TIMEOUT_MS = 10_000;
+
+  private final Catalog catalog;
+  private final World world;
+  private final VolumeName name;
+  private final LeasedLog log;
+  private final Volume volume;
+  private final World.Signal wakeWriter;
+  private final World.Signal wakeCleaner;
+  private final List<World.Running> threads = new ArrayList<>();
+  private volatile boolean stopped;
+  private volatile long lastWriteNs;
+  private long lastFlushNs;
+  private long lastRefreshNs;
+
+  @FunctionalInterface
+  private interface Step {
+    /** Returns whether there may be more to do at once. */
+    boolean run() throws AshlarException;
+  }
+
+  Maintenance(
+      Catalog catalog, VolumeName name, LeasedLog log, Volume volume, World.Signal batchFull) {
+    this.catalog = catalog;
+    this.name = name;
+    this.log = log;
+    this.volume = volume;
+    world = catalog.world;
+    wakeWriter = batchFull;
+    wakeCleaner = world.signal();
+    lastWriteNs = world.nanoTime();
+    lastFlushNs = lastWriteNs;
+  }
+
+  void start() throws AshlarException {
+    refresh();
+    threads.add(
+        world.start(
+            "volume-writer-" + name,
+            () -> repeat("Writing", this::write, wakeWriter, INTERVAL_NS)));
+    threads.add(
+        world.start(
+            "volume-cleaner-" + name,
+            () -> repeat("Cleaning", this::clean, wakeCleaner, CLEANER_POLL_NS)));
+  }
+
+  void noteWrite() {
+    lastWriteNs = world.nanoTime();
+  }
+
+  private boolean write() throws AshlarException {
+    if (world.nanoTime() - lastFlushNs >= INTERVAL_NS) {
+      log.checkLease();
+      volume.flush();
+      lastFlushNs = world.nanoTime();
+    }
+    return volume.writeBehind();
+  }
+
+  private boolean clean() throws AshlarException {
+    boolean idle = world.nanoTime() - lastWriteNs >= INTERVAL_NS;
+    if (world.nanoTime() - lastRefreshNs >= INTERVAL_NS) {
+      refresh();
+      if (idle) {
+        volume.releaseMemory();
+      }
+    }
+    return volume.clean(idle);
+  }
+
+  /** Picks up the snapshots and resize requests that other processes made. */
+  private void refresh() throws AshlarException {
+    volume.setSharedLogBytes(catalog.sharedLogBytes(name, log.inode()));
+    long requested =
+        catalog.attribute(log.inode(), Catalog.GROW_TO).map(Long::parseLong).orElse(0L);
+    if (requested > volume.size()) {
+      volume.resize(requested);
+      LOG.info("Volume {} grew to {} bytes", name, requested);
+    }
+    lastRefreshNs = world.nanoTime();
+  }
+
+  private void repeat(String activity, Step step, World.Signal wake, long pollNs) {
+    boolean failing = false;
+    while (!stopped && !log.isFenced()) {
+      boolean more = false;
+      try {
+        more = step.run();
+        failing = false;
+      } catch (AshlarException e) {
+        if (!failing && !stopped) {
+          LOG.warn("{} volume {} failed: {}", activity, name, e.getMessage());
+        }
+        failing = true;
+      }
+      try {
+        if (!more) {
+          var _ = wake.await(failing ? INTERVAL_NS : pollNs);
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return;
+      }
+    }
+  }
+
+  /** Stops the threads. One that is stuck in I/O ends when the log is closed. */
+  void stop() {
+    stopped = true;
+    wakeWriter.raise();
+    wakeCleaner.raise();
+    threads.forEach(thread -> thread.join(STOP_TIMEOUT_MS));
+  }
+}

@@ -1,0 +1,30 @@
+package dev.ashlar.volume;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A volume or snapshot as of its last commit.
+ *
+ * @param usedBytes allocated blocks
+ * @param storedBytes the log before encoding: data, map and garbage, including shared parts
+ * @param modified ISO 8601 time of the last commit; for a snapshot, of its creation
+ * @param origin the snapshot that this volume was cloned from
+ * @param servedBy the process that has it attached for writing
+ */
+public record VolumeInfo(
+    String name,
+    long sizeBytes,
+    long usedBytes,
+    long storedBytes,
+    String policy,
+    String modified,
+    @Nullable String origin,
+    @Nullable String servedBy,
+    List<Snapshot> snapshots) {
+  /**
+   * @param name without the name of the volume
+   * @param created ISO 8601
+   */
+  public record Snapshot(String name, String created) {}
+}

@@ -1,0 +1,91 @@
+package dev.ashlar.volume.cli;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The output of {@code volume list} and {@code volume info}. */
+record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
+  /** Returns the exit code. An unreadable volume is reported without hiding the others. */
+  int list() throws AshlarException {
+    int exit = ExitCode.GOOD;
+    List<VolumeInfo> all = new ArrayList<>();
+    for (VolumeName name : volumes.names()) {
+      try {
+        if (!name.isSnapshot()) {
+          all.add(volumes.info(name));
+        }
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.NOT_FOUND) {
+          terminal.err().println("ashlar volume: " + name + ": " + e.getMessage());
+          exit = ExitCode.FAILED;
+        }
+      }
+    }
+    if (json) {
+      terminal.out().println(Json.pretty(all));
+      return exit;
+    }
+    int width =
+        all.stream().mapToInt(info -> info.name().length()).reduce("NAME".length(), Math::max);
+    String row = "%-" + width + "s  %9s  %9s  %9s  %-10s  %9s  %s%n";
+    terminal
+        .out()
+        .printf(row, "NAME", "SIZE", "USED", "STORED", "POLICY", "SNAPSHOTS", "SERVED BY");
+    for (VolumeInfo info : all) {
+      terminal
+          .out()
+          .printf(
+              row,
+              info.name(),
+              Sizes.human(info.sizeBytes()),
+              Sizes.human(info.usedBytes()),
+              Sizes.human(info.storedBytes()),
+              info.policy(),
+              info.snapshots().size(),
+              orDash(info.servedBy()));
+    }
+    return exit;
+  }
+
+  void info(VolumeName name) throws AshlarException {
+    VolumeInfo info = volumes.info(name);
+    if (json) {
+      terminal.out().println(Json.pretty(info));
+      return;
+    }
+    line("Name:", info.name());
+    line("Size:", Sizes.human(info.sizeBytes()) + " (" + info.sizeBytes() + " bytes)");
+    line("Used:", Sizes.human(info.usedBytes()));
+    line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
+    line("Policy:", info.policy());
+    line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
+    if (!name.isSnapshot()) {
+      line("Origin:", orDash(info.origin()));
+      line("Served by:", orDash(info.servedBy()));
+      line("Snapshots:", Integer.toString(info.snapshots().size()));
+      info.snapshots()
+          .forEach(snapshot ->
+              line(
+                  "",
+                  snapshot.created() + "  " + name + "@" + terminal.printable(snapshot.name())));
+    }
+  }
+
+  private void line(String label, String value) {
+    terminal.out().printf("%-11s %s%n", label, value);
+  }
+
+  private String orDash(@Nullable String text) {
+    return text == null ? "-" : terminal.printable(text);
+  }
+}
