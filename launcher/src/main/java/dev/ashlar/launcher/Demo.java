@@ -66,16 +66,16 @@ final class Demo {
               + cluster.dir()
               + ": 3 masters and "
               + DemoCluster.SERVERS
-              + " chunk servers, each a process of its own, policy "
+              + " chunk servers, one process each, policy "
               + DemoCluster.POLICY
               + ".");
       say("");
       story();
       say("");
       say(
-          "Every check held. "
+          "All checks passed in "
               + Durations.human(Duration.ofNanos(System.nanoTime() - startNs))
-              + " in all. Try it yourself: bin/ashlar up --processes --detach");
+              + ". Try it yourself: bin/ashlar up --processes --detach");
       return true;
     } catch (IOException e) {
       say("");
@@ -95,8 +95,15 @@ final class Demo {
     try (AshlarFileSystem fs = cluster.connect()) {
       end(t, "leader " + fs.status().leader() + ", " + fs.status().servers().size() + " servers");
       store(fs, truth);
-      List<String> victims = kill(fs);
-      readBack(fs, truth, "read everything back, three servers short", "degraded");
+      List<String> victims;
+      t = begin("create a thin 1 TiB volume, write to it, snapshot it, overwrite it");
+      try (DemoVolume volume = new DemoVolume(fs)) {
+        end(t, volume.snapshotAndOverwrite());
+        victims = kill(fs);
+        t = begin("read the volume and its snapshot with three servers down");
+        end(t, volume.verify());
+      }
+      readBack(fs, truth, "read all files with three servers down", "degraded");
       rebuild(fs, victims);
       failover(fs, truth);
       verify(fs, truth);
@@ -139,7 +146,7 @@ final class Demo {
         Sizes.human(truth.bytes)
             + ", "
             + Sizes.rate(truth.bytes, System.nanoTime() - t)
-            + ", all of it synced");
+            + ", durable");
   }
 
   private Progress silentProgress() {
@@ -196,7 +203,7 @@ final class Demo {
     if (!DemoFiles.digests(target.resolve("tree")).equals(truth.tree)
         || !DemoFiles.sha256(target.resolve("modules")).equals(truth.big)) {
       throw new FailedException(
-          "What was read is not what was stored: compare " + target + " with " + truth.files);
+          "The data read differs from the data stored: compare " + target + " with " + truth.files);
     }
     Trees.delete(target);
     end(t, truth.count() + " files identical (SHA-256), " + Sizes.rate(truth.bytes, took));
@@ -218,13 +225,13 @@ final class Demo {
                 + "'s disk directory is destroyed");
     Trees.delete(cluster.directory().disk(lost, 1));
     cluster.up();
-    end(t, disk.blocks() + " blocks, " + Sizes.human(disk.usedBytes()) + " lost for good");
+    end(t, disk.blocks() + " blocks, " + Sizes.human(disk.usedBytes()) + " permanently lost");
     t = begin("rebuild");
     ClusterStatus whole = untilWhole(fs, disk, t);
     long took = System.nanoTime() - t;
     ClusterStatus.Rebuild r = whole.rebuild();
     if (disk.blocks() > 0 && r.doneBlocks() == 0) {
-      throw new FailedException("The masters say that all is whole, but nothing was rebuilt");
+      throw new FailedException("The masters report full redundancy, but nothing was rebuilt");
     }
     end(
         t,
@@ -235,7 +242,7 @@ final class Demo {
             + Sizes.rate(r.doneBytes(), took)
             + " with detection; "
             + whole.redundancy().whole()
-            + " chunks whole again");
+            + " chunks fully redundant");
   }
 
   private ClusterStatus untilWhole(AshlarFileSystem fs, ClusterStatus.Disk lost, long sinceNs)
@@ -252,7 +259,7 @@ final class Demo {
       }
       if (System.nanoTime() - sinceNs > REBUILD_LIMIT.toNanos()) {
         throw new FailedException(
-            "Not whole after " + Durations.human(REBUILD_LIMIT) + ": " + missing);
+            "Still degraded after " + Durations.human(REBUILD_LIMIT) + ": " + missing);
       }
       if (noticed && System.nanoTime() - shown > SHOW_NS) {
         shown = System.nanoTime();
@@ -281,7 +288,7 @@ final class Demo {
     while (progress.doneBytes() < size / 3 && !put.isDone()) {
       TimeUnit.MILLISECONDS.sleep(1);
       if (System.nanoTime() - t > PUT_LIMIT.toNanos()) {
-        throw new FailedException("The put does not move");
+        throw new FailedException("The put makes no progress");
       }
     }
     if (put.isDone()) {
@@ -325,13 +332,13 @@ final class Demo {
               + " read, clean");
     }
     readBack(fs, truth, "read everything once more", "final");
-    t = begin("the file whose put saw the leader die");
+    t = begin("read the file that was written during the failover");
     Path again = cluster.dir().resolve("again");
     try (Get get = new Get(new ClusterFiles(fs), new Tasks(1, _ -> {}), silentProgress())) {
       get.copy(List.of("/demo/again"), LocalDestination.of(again.toString()), false);
     }
     if (!Files.exists(again) || !DemoFiles.sha256(again).equals(truth.big)) {
-      throw new FailedException("/demo/again is not what was put");
+      throw new FailedException("/demo/again differs from its source");
     }
     end(t, "identical (SHA-256)");
   }

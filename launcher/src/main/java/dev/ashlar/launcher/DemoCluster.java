@@ -95,12 +95,12 @@ final class DemoCluster {
     ProcessHandle process =
         new PidFile(directory.pid(name))
             .process()
-            .orElseThrow(() -> new FailedException(name + " does not run"));
+            .orElseThrow(() -> new FailedException(name + " is not running"));
     process.destroyForcibly();
     try {
       process.onExit().get(KILL_PATIENCE.toSeconds(), TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
-      throw new FailedException(name + " does not end", e);
+      throw new FailedException(name + " did not exit", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new FailedException("Interrupted", e);

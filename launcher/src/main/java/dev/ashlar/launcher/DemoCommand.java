@@ -22,7 +22,7 @@ final class DemoCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "watch the main job: store files, lose servers and a disk, read on, rebuild";
+    return "store files and a volume, kill servers, keep reading, and rebuild";
   }
 
   @Override
@@ -34,7 +34,7 @@ final class DemoCommand implements CliCommand {
   public String details() {
     return """
     Starts 3 masters and 10 chunk servers as separate processes in a temporary directory, on free ports of loopback, and checks every step on real files.
-    Takes under a minute on two cores. Exit code 0 only if every check held. Cleans up, also after Ctrl-C.
+    Takes under a minute on two cores. Exit code 0 only if every check passes. Cleans up, also after Ctrl-C.
     """;
   }
 
