@@ -31,25 +31,31 @@ public final class Main {
           "start",
           "machine");
 
+  /** Not among the default cases: it needs fio and has its own default cluster. */
+  private static final String VOLUME = "volume";
+
   private static final String USAGE =
       """
-      Usage: ashlar bench [CASE...] [OPTIONS]      measure a cluster started for the purpose
+      Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
+             ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
-      Cases: put, get, small, meta, mixed, tail (a server stands still), degraded, rebuild,
-      failover (the leading master is killed), start, machine (what put, get and a sync cost at
-      least here); without one, all of them.
+      Cases: put, get, small, meta, mixed, tail (a server is paused), degraded, rebuild,
+      failover (the leading master is killed), start, machine (the hardware limits for put, get
+      and sync). The default is all of them.
 
-        --size MIB       size of the large file, default 1024
+        --size MIB       size of the large file or the volume, default 1024
         --files N        number of small files, default 2000
-        --threads N      of the parallel cases, default 8
+        --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3
+        --seconds N      volume: duration of each timed workload, default 10
+        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --masters N      default 3
-        --servers N      default 10
-        --policy P       default rs-6-3
+        --servers N      default 10; for volume 6
+        --policy P       default rs-6-3; for volume rs-4-2
         --port P         first port of the cluster, default 7920
-        --dir D          where the cluster lives while it is measured, default a temporary directory
+        --dir D          directory of the cluster, default a temporary directory
         --json           one object per line
 
       Example: ashlar bench put get --repeat 1
@@ -74,7 +80,8 @@ public final class Main {
     Options options = new Options();
     for (String name :
         List.of(
-            "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir")) {
+            "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir",
+            "seconds", "writes")) {
       options.addOption(null, name, true, "");
     }
     return options.addOption(null, "json", false, "");
@@ -108,14 +115,19 @@ public final class Main {
       }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       for (String c : cases) {
-        if (!CASES.contains(c)) {
+        if (!CASES.contains(c) && !c.equals(VOLUME)) {
           throw new ParseException(
-              "No case is called '"
+              "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", or one of codec and planner alone");
+                  + ", volume, or one of codec and planner alone");
         }
+      }
+      boolean volume = cases.contains(VOLUME);
+      if (volume && !BenchGateway.fioIsInstalled()) {
+        throw new ParseException(
+            "The volume benchmark needs fio; install the package of that name");
       }
       Path dir =
           line.hasOption("dir")
@@ -127,13 +139,15 @@ public final class Main {
               program,
               dir,
               number(line, "masters", 3),
-              number(line, "servers", 10),
-              line.getOptionValue("policy", "rs-6-3"),
+              number(line, "servers", volume ? 6 : 10),
+              line.getOptionValue("policy", volume ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long) number(line, "size", 1024) << 20,
               number(line, "files", 2000),
               number(line, "threads", 8),
-              number(line, "repeat", 3));
+              number(line, "repeat", 3),
+              number(line, "seconds", 10),
+              number(line, "writes", 1_000_000));
     } catch (ParseException e) {
       System.err.println("ashlar bench: " + e.getMessage() + " (see 'ashlar bench --help')");
       return 2;
@@ -179,6 +193,7 @@ public final class Main {
           case "failover" -> new FailoverCase(settings, cluster, out).run();
           case "machine" -> new MachineCase(settings, out).run(source);
           case "start" -> new StartCase(settings, cluster, out).run(source);
+          case VOLUME -> new VolumeCase(settings, cluster, out).run(source);
           default -> throw new IllegalStateException(c);
         }
       }

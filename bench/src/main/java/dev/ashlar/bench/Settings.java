@@ -11,6 +11,8 @@ import java.nio.file.Path;
  * @param files number of small files
  * @param threads of the parallel cases
  * @param repeat runs of the large cases; every run is shown
+ * @param seconds duration of each timed volume workload
+ * @param scatteredWrites number of writes to the thin volume
  */
 record Settings(
     String program,
@@ -22,4 +24,6 @@ record Settings(
     long bytes,
     int files,
     int threads,
-    int repeat) {}
+    int repeat,
+    int seconds,
+    int scatteredWrites) {}

@@ -2,6 +2,7 @@ package dev.ashlar.bench;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.launcher.Main;
 import dev.ashlar.testing.JavaProcess;
@@ -23,6 +24,13 @@ final class BenchTest {
   @Test
   void someCasesRun(@TempDir Path dir) throws Exception {
     measure(dir, "put", "meta");
+  }
+
+  @Test
+  @Tag("extended")
+  void volumeCaseRuns(@TempDir Path dir) throws Exception {
+    assumeTrue(BenchGateway.fioIsInstalled() || "true".equals(System.getenv("CI")), "needs fio");
+    measure(dir, "volume", "--seconds", "1", "--writes", "1000");
   }
 
   /** Servers are killed, stopped and started again, which takes a minute. */
