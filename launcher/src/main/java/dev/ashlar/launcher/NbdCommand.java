@@ -106,15 +106,18 @@ final class NbdCommand implements CliCommand {
       LOG.info(
           "Serving volumes at {}",
           in.has("socket") ? "nbd+unix:///NAME?socket=" + where : "nbd://" + where + "/NAME");
-      Serving.untilStopped(() -> {
-        var _ = exports.takeFlushFailure(); // earlier ones have been logged
-        server.close();
-        fs.close();
-        if (exports.takeFlushFailure()) {
-          throw new FailedException("A volume could not be flushed");
-        }
-      });
+      Serving.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
+    }
+  }
+
+  private static void stop(NbdServer server, VolumeExports exports, AshlarFileSystem fs)
+      throws IOException {
+    var _ = exports.takeFlushFailure(); // earlier ones have been logged
+    server.close();
+    fs.close();
+    if (exports.takeFlushFailure()) {
+      throw new FailedException("A volume could not be flushed");
     }
   }
 
