@@ -68,6 +68,7 @@ public final class MetadataState {
       changes = new Changes(txn, timeNs);
       reply = refusal.reply();
     }
+    changes.accept();
     after.accept(changes, reply);
     changes.flush();
     return reply;

@@ -126,7 +126,7 @@ final class ExtentCommandsTest {
   }
 
   @Test
-  void aBadEditRollsBackTheEditsBeforeIt() {
+  void aRefusedCommitChangesNothing() {
     x.upgrade();
     write(0, 16);
     List<CommittedChunk> chunk = List.of(x.write(file, MIRROR, 0, x.units(2)));
@@ -371,5 +371,26 @@ final class ExtentCommandsTest {
       x.checkTables();
       x.reclaim();
     }
+  }
+
+  @Test
+  void aFileOfManyChunksIsTruncatedBeforeItIsMigrated() {
+    for (int first = 0; first < 1_500; first += 250) {
+      World.attr(
+          w.commit(
+              file,
+              (first + 250) * 16 * UNIT,
+              false,
+              w.allocate(file, first, 250, true, 1).stream()
+                  .map(p -> x.seal(p, x.units(16)))
+                  .toArray(CommittedChunk[]::new)));
+    }
+    long[] before = x.read(inode, 6, 24_000, 500);
+    x.upgrade();
+    World.attr(w.ask(new Command.Truncate(inode, file.epoch(), UNIT, 0)));
+    x.checkTables();
+    assertArrayEquals(before, x.read(inode, 6, 24_000, 500));
+    x.reclaim();
+    assertEquals(1, chunks());
   }
 }

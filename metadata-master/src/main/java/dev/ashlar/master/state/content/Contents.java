@@ -45,13 +45,17 @@ public final class Contents {
     }
   }
 
-  /** Makes the next version of a file. Shrinking also drops the chunks staged past the new end. */
+  /**
+   * Accepts the command and makes the next version of a file. Shrinking also drops the chunks
+   * staged past the new end.
+   */
   void resize(InodeRow file, long size, long modifiedNs) {
     Attr attr = file.attr();
     long first = size / Leases.writerPolicy(c, attr).chunkBytes();
     if (size < attr.size() && first <= Integer.MAX_VALUE) {
       leases.dropStaged(attr.inode(), (int) first);
     }
+    c.accept();
     format().resize(attr, size);
     c.putAttr(file, Inodes.content(attr, size, modifiedNs, c.nowNs()));
   }

@@ -39,8 +39,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
-/** Validates and applies {@link ExtentCommand}s. A refusal rolls back whatever was applied. */
+/** Validates and applies {@link ExtentCommand}s. */
 public final class ExtentCommands {
   private static final int MAX_PARTS = 256;
 
@@ -105,28 +106,33 @@ public final class ExtentCommands {
     requireSize(file.attr(), m.size());
     commits.checkName(file, m.link(), m.release());
     PendingEdits all = takeParts(m);
-    Map<Integer, ChunkRow> chunks = accept(m.inode(), m.epoch(), all.chunks());
-    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), all.chunks());
     for (Edit edit : all.edits()) {
       requireRange(edit.offset(), edit.length());
-      if (edit.slot() == Edit.HOLE) {
-        editor.punch(edit.offset(), edit.offset() + edit.length());
-      } else {
-        ChunkRow chunk = requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
-        if (edit.offset() < m.size()) {
-          editor.write(
-              ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset())
-                  .clip(0, m.size()));
-        }
+      if (edit.slot() != Edit.HOLE) {
+        requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
       }
     }
-    editor.punch(m.size(), file.attr().size());
+    List<ChunkPlace> next = m.release() ? List.of() : stage(m.inode(), m.epoch(), m.next());
+    c.accept();
+    applyEdits(file.attr(), all.edits(), chunks, m.size());
     c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
     Attr attr = commits.finish(m.inode(), m.link(), m.release());
-    return new Committed(
-        attr,
-        new ExtentView(c).usage(attr),
-        m.release() ? List.of() : stage(m.inode(), m.epoch(), m.next()));
+    return new Committed(attr, new ExtentView(c).usage(attr), next);
+  }
+
+  private void applyEdits(Attr file, List<Edit> edits, Map<Integer, ChunkRow> chunks, long size) {
+    ExtentEditor editor = ExtentEditor.next(c, file);
+    for (Edit edit : edits) {
+      if (edit.slot() == Edit.HOLE) {
+        editor.punch(edit.offset(), edit.offset() + edit.length());
+      } else if (edit.offset() < size) {
+        ChunkRow chunk = Objects.requireNonNull(chunks.get(edit.slot()));
+        editor.write(
+            ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset()).clip(0, size));
+      }
+    }
+    editor.punch(size, file.size());
   }
 
   private PendingEdits takeParts(CommitExtents m) {
@@ -154,7 +160,7 @@ public final class ExtentCommands {
   }
 
   /** Turns staged chunks into committed ones, and returns them by slot. */
-  private Map<Integer, ChunkRow> accept(long inode, long epoch, List<CommittedChunk> chunks) {
+  private Map<Integer, ChunkRow> commitChunks(long inode, long epoch, List<CommittedChunk> chunks) {
     Map<Integer, ChunkRow> bySlot = new HashMap<>();
     for (CommittedChunk chunk : chunks) {
       if (bySlot.containsKey(chunk.index())) {
@@ -188,6 +194,7 @@ public final class ExtentCommands {
     if (length == 0) {
       return new Cloned(file.attr(), 0);
     }
+    c.accept();
     new Migration(c).range(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(m.offset(), m.offset() + length);
@@ -228,7 +235,7 @@ public final class ExtentCommands {
   private MasterReply relocate(long client, Relocate m) {
     leases.require(m.inode(), m.epoch(), client);
     requireCommandSize(m.chunks(), m.moves());
-    Map<Integer, ChunkRow> chunks = accept(m.inode(), m.epoch(), m.chunks());
+    Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), m.chunks());
     m.moves().forEach(move -> requireInside(chunks, move.slot(), move.toOffset(), move.length()));
     return new Relocated(Relocation.apply(c, chunks, m.moves()));
   }
@@ -293,7 +300,7 @@ public final class ExtentCommands {
     }
   }
 
-  private static ChunkRow requireInside(
+  private static void requireInside(
       Map<Integer, ChunkRow> chunks, int slot, long offset, long length) {
     ChunkRow chunk = chunks.get(slot);
     if (chunk == null || offset < 0 || length < 1 || offset > chunk.storedLength() - length) {
@@ -306,7 +313,6 @@ public final class ExtentCommands {
               + " bytes at offset "
               + offset);
     }
-    return chunk;
   }
 
   private static void requireCommandSize(List<CommittedChunk> chunks, List<?> ranges) {

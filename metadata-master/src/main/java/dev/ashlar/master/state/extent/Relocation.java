@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ExtentCommand.Move;
@@ -59,9 +60,24 @@ public final class Relocation {
       throw new Refusal(
           ErrorCode.INVALID, "A chunk cannot be both source and target of a relocation");
     }
+    bySource.forEach((source, ranges) -> requireInside(c, source, ranges));
+    c.accept();
     Relocation relocation = new Relocation(c, targets);
     bySource.forEach(relocation::moveFrom);
     return relocation.movedBytes;
+  }
+
+  private static void requireInside(Tables t, Source source, List<Move> moves) {
+    ChunkRow row = t.chunkById(source.group, source.chunk);
+    if (row != null
+        && row.version() == source.version
+        && moves.stream()
+            .anyMatch(
+                m -> m.chunkOffset() < 0 || m.chunkOffset() > row.storedLength() - m.length())) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The source range of a move lies outside chunk " + Long.toHexString(source.chunk));
+    }
   }
 
   private void moveFrom(Source source, List<Move> moves) {
@@ -70,7 +86,7 @@ public final class Relocation {
     if (row == null || row.version() != source.version || c.stagedOwner(source.chunk) != null) {
       return; // deleted since it was copied, or a level-1 client appends to it
     }
-    NavigableMap<Long, Move> byEnd = index(row, moves);
+    NavigableMap<Long, Move> byEnd = index(moves);
     for (Found<Range> reference : c.all(Range.class, Table.CHUNK_REFERENCES.key(source.chunk))) {
       long inode = Keys.number(reference.key(), 1);
       Range range = reference.row();
@@ -93,15 +109,11 @@ public final class Relocation {
   }
 
   /** Moves by the end of their source range, without those that another one contains. */
-  private static NavigableMap<Long, Move> index(ChunkRow source, List<Move> moves) {
+  private static NavigableMap<Long, Move> index(List<Move> moves) {
     NavigableMap<Long, Move> byEnd = new TreeMap<>();
     moves.sort(Comparator.comparingLong(Move::chunkOffset));
     for (Move move : moves) {
-      if (move.chunkOffset() < 0 || move.chunkOffset() > source.storedLength() - move.length()) {
-        throw new Refusal(
-            ErrorCode.INVALID,
-            "The source range of a move lies outside chunk " + Long.toHexString(source.chunk()));
-      }
+
       long end = move.chunkOffset() + move.length();
       if (byEnd.isEmpty() || end > byEnd.lastKey()) {
         byEnd.put(end, move);

@@ -29,6 +29,8 @@ import org.jspecify.annotations.Nullable;
  * restores them.
  */
 public final class Changes extends Tables {
+  private static final int MAX_HELD_CHUNKS = 1_024;
+
   private final WriteTxn txn;
   private final long nowNs;
   private final Map<Long, Counts> counts = new TreeMap<>();
@@ -40,6 +42,8 @@ public final class Changes extends Tables {
   private final ClusterHeader before;
   private ClusterRow cluster;
   private int level;
+  private boolean accepted;
+  private int spillAt = MAX_HELD_CHUNKS;
 
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
@@ -124,8 +128,20 @@ public final class Changes extends Tables {
     }
   }
 
+  /**
+   * Declares that the command can no longer be refused. From here on no undo log is kept, so an
+   * edit of any number of extents takes little memory.
+   */
+  public void accept() {
+    accepted = true;
+    undo.clear();
+  }
+
   /** Restores every row that was written. This object must not be used afterwards. */
   public void rollBack() {
+    if (accepted) {
+      throw new IllegalStateException("A command was refused after it had been accepted");
+    }
     for (Undo old : undo.reversed()) {
       if (old.value == null) {
         txn.delete(old.key);
@@ -140,15 +156,18 @@ public final class Changes extends Tables {
   }
 
   public void put(byte[] key, byte[] value) {
-    undo.add(new Undo(key, txn.get(key)));
+    remember(key);
     txn.put(key, value);
   }
 
   public void delete(byte[] key) {
-    byte[] old = txn.get(key);
-    if (old != null) {
-      undo.add(new Undo(key, old));
-      txn.delete(key);
+    remember(key);
+    txn.delete(key);
+  }
+
+  private void remember(byte[] key) {
+    if (!accepted) {
+      undo.add(new Undo(key, txn.get(key)));
     }
   }
 
@@ -182,6 +201,12 @@ public final class Changes extends Tables {
   /** Changes the counters or flags of a reference-counted chunk. */
   public void putChunkEntry(ChunkEntry entry) {
     chunkEntries.put(Objects.requireNonNull(entry.row()).chunk(), entry);
+    if (accepted && chunkEntries.size() >= spillAt) {
+      // Unreferenced chunks stay: the command may still refer to them.
+      chunkEntries.values().stream().filter(e -> e.references() > 0).forEach(this::flushChunk);
+      chunkEntries.values().removeIf(e -> e.references() > 0);
+      spillAt = MAX_HELD_CHUNKS + 2 * chunkEntries.size();
+    }
   }
 
   @Override
