@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
+import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 
 /** Fills in the placement groups of extent commands before they are proposed. */
 final class ExtentAllocations {
@@ -31,6 +32,11 @@ final class ExtentAllocations {
               metadata.noSpace(c.next()).isEmpty()
                   ? placedIfPossible(c.next(), chooser)
                   : Allocation.NONE);
+      case SetFilePolicy p -> {
+        // A policy that cannot be placed would make the file unwritable.
+        var _ = placed(Allocation.of(p.policy(), 0, 1, true), chooser, true);
+        yield p;
+      }
       default -> command;
     };
   }

@@ -282,6 +282,7 @@ final class Front implements RpcHandler {
           Command.Allocate _,
           Command.CommitPack _,
           ExtentCommand.AllocateChunks _,
+          ExtentCommand.SetFilePolicy _,
           ExtentCommand.CommitExtents _ ->
           run(
               r,

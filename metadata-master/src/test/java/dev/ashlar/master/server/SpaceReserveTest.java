@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -41,6 +42,12 @@ final class SpaceReserveTest {
                   AshlarException.class,
                   () ->
                       client.submit(new AllocateChunks(inode, file.epoch(), ordinary, new int[0])))
+              .code());
+
+      assertEquals(
+          ErrorCode.NO_SPACE,
+          assertThrows(
+                  AshlarException.class, () -> client.submit(new SetFilePolicy(inode, "rs-6-3")))
               .code());
 
       Command reserved =
