@@ -51,9 +51,9 @@ public final class FsckCommand implements CliCommand {
   @Override
   public String details() {
     return """
-    Reports blocks that are missing, wrong or needed by nobody, chunks without full redundancy, and files that lost data. With REMOTE only the files there.
+    Reports blocks that are missing, corrupt or unreferenced, chunks without full redundancy, and files that lost data. With REMOTE, checks only that path.
     --verify reads every byte, checks it against the writer's checksums and compares parity with data.
-    Exit code 0 only if nothing is wrong. Blocks of writes and deletions under way are counted, and are not wrong.
+    Exit code 0 only if nothing is wrong. Blocks of writes and deletions under way are counted, but are not errors.
     """;
   }
 
@@ -61,7 +61,7 @@ public final class FsckCommand implements CliCommand {
   public Options options() {
     return Connection.options()
         .addOption(Opt.flag("verify", "read every byte, compare parity with data"))
-        .addOption(Opt.flag("json", "one JSON object, see docs/OPERATIONS.md"));
+        .addOption(Opt.flag("json", "print one JSON object"));
   }
 
   @Override

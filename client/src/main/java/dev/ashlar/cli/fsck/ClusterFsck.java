@@ -117,7 +117,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
       Thread.sleep(time);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "Interrupted while looking again", e);
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "Interrupted while rechecking blocks", e);
     }
   }
 

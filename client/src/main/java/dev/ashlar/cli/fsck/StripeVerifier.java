@@ -196,7 +196,7 @@ final class StripeVerifier {
             || d.offset() != offset
             || payload.readableBytes() != wanted) {
           throw new AshlarException(
-              ErrorCode.CORRUPT, "the server answered with other bytes than were asked for");
+              ErrorCode.CORRUPT, "the server returned a different range than requested");
         }
         ByteBuffer bytes = memory.asSlice(0, wanted).asByteBuffer();
         payload.getBytes(payload.readerIndex(), bytes);

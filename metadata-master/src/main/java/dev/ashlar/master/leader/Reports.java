@@ -158,7 +158,7 @@ public final class Reports {
     j.delete().forEach(b -> recount.doubt(r.disk(), b));
     if (!j.wrong().isEmpty()) {
       LOG.warn(
-          "Disk {} of {} has {} blocks that are not what was committed; they are rebuilt",
+          "Disk {} of {} has {} blocks with wrong checksums; rebuilding them",
           Long.toHexString(r.disk()),
           r.server(),
           j.wrong().size());
@@ -166,7 +166,7 @@ public final class Reports {
     }
     if (!j.delete().isEmpty()) {
       LOG.info(
-          "Disk {} of {} has {} blocks that nobody needs",
+          "Disk {} of {} has {} unreferenced blocks",
           Long.toHexString(r.disk()),
           r.server(),
           j.delete().size());

@@ -240,7 +240,7 @@ public final class Queries {
   public MasterReply.PackFiles packFiles(long pack) throws AshlarException {
     return asked(() -> {
       if (t.pack(pack) == null) {
-        throw new Refusal(ErrorCode.NOT_FOUND, "inode " + pack + " is no pack (any more)");
+        throw new Refusal(ErrorCode.NOT_FOUND, "inode " + pack + " is not a pack");
       }
       List<MasterReply.PackFile> files = new ArrayList<>();
       for (long inode : t.packFiles(pack, Integer.MAX_VALUE)) {
@@ -262,7 +262,7 @@ public final class Queries {
     return asked(() -> {
       limit(asked.limit(), MAX_ENTRIES);
       if (asked.firstChunk() < 0 || asked.chunks() < 0) {
-        throw new Refusal(ErrorCode.INVALID, "There is no chunk, and no number of chunks, below 0");
+        throw new Refusal(ErrorCode.INVALID, "The chunk index and count must not be negative");
       }
       List<InodeRow> files = filesBehind(Math.max(0, asked.after()), asked.limit() + 1);
       List<MasterReply.FileChunks> page = new ArrayList<>();
@@ -557,7 +557,8 @@ public final class Queries {
   static void limit(int asked, int most) {
     if (asked < 1 || asked > most) {
       throw new Refusal(
-          ErrorCode.INVALID, "Between 1 and " + most + " can be asked for at once, not " + asked);
+          ErrorCode.INVALID,
+          "Between 1 and " + most + " items can be requested at once, not " + asked);
     }
   }
 }

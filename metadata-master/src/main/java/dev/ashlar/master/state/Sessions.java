@@ -71,7 +71,7 @@ final class Sessions {
         ErrorCode.SESSION_EXPIRED,
         "The session of client "
             + Long.toHexString(c.client())
-            + " ran out: open a new one; unanswered commands must not be repeated");
+            + " expired: open a new one; unanswered commands must not be repeated");
   }
 
   private static @Nullable ErrorReply check(ClientCommand c, @Nullable SessionRow session) {
@@ -91,7 +91,7 @@ final class Sessions {
               + c.seq()
               + " was acknowledged already (all below "
               + acked
-              + " are): it is not done again");
+              + " are) and is not repeated");
     }
     if (c.seq() - Math.max(acked, c.ackedBelow()) > MAX_AHEAD) {
       return new ErrorReply(

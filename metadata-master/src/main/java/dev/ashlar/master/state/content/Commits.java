@@ -83,7 +83,7 @@ public final class Commits {
     } else if (release && !named) {
       throw new Refusal(
           ErrorCode.INVALID,
-          "A staged file vanishes with its lease: give it a name in the commit that releases it");
+          "A staged file is deleted when its lease ends: give it a name in the commit that releases it");
     }
   }
 
@@ -135,7 +135,7 @@ public final class Commits {
               + chunk.index()
               + " (version "
               + chunk.version()
-              + ") is not staged (any more): allocate it again");
+              + ") is not staged: allocate it again");
     }
     if (!c.policyOf(staged.group()).equals(policy.toString())) {
       throw new Refusal(

@@ -41,7 +41,7 @@ public final class Contents {
               + policy
               + " at most "
               + Integer.MAX_VALUE * policy.chunkBytes()
-              + " are possible");
+              + " are allowed");
     }
   }
 
@@ -97,7 +97,7 @@ public final class Contents {
       return;
     }
     if (!replace) {
-      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": exists already");
+      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
     }
     Attr attr = Inodes.existing(c, there.inode()).attr();
     if (attr.isDirectory()) {

@@ -60,7 +60,7 @@ public final class Leases {
               + inode
               + ": the lease with epoch "
               + epoch
-              + " is closed; what was written under it since the last commit is dropped");
+              + " is closed; writes since the last commit were discarded");
     }
   }
 

@@ -47,7 +47,7 @@ public final class Staging {
               + first
               + ": 1 to "
               + MAX_CHUNKS
-              + " at once are possible");
+              + " at once are allowed");
     }
     if (groups.length != count) {
       throw new Refusal(ErrorCode.RETRY, "No placement was chosen for these chunks");

@@ -63,7 +63,7 @@ public final class Writers {
   }
 
   private Refusal exists(long parent, String name) {
-    return new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": exists already");
+    return new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
   }
 
   private long make(Command.Mknod m) {

@@ -68,7 +68,7 @@ public final class Attributes {
               + x.value().length
               + " bytes is too large: at most "
               + MAX_VALUE_BYTES
-              + " are possible");
+              + " are allowed");
     }
     boolean policy = x.name().equals(POLICY);
     boolean there =
@@ -142,7 +142,7 @@ public final class Attributes {
               + bytes
               + " bytes is too long: at most "
               + Keys.MAX_NAME_BYTES
-              + " are possible");
+              + " are allowed");
     }
     if (name.startsWith(RESERVED) && !name.equals(POLICY)) {
       throw new Refusal(

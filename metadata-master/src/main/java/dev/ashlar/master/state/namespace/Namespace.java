@@ -65,7 +65,7 @@ public final class Namespace {
               + bytes
               + " bytes is too long: at most "
               + MAX_TARGET_BYTES
-              + " are possible");
+              + " are allowed");
     }
     long inode = c.nextInode();
     c.putInode(
@@ -142,7 +142,7 @@ public final class Namespace {
     if (target != null) {
       if (r.noReplace()) {
         throw new Refusal(
-            ErrorCode.EXISTS, Inodes.path(c, r.newParent(), r.newName()) + ": exists already");
+            ErrorCode.EXISTS, Inodes.path(c, r.newParent(), r.newName()) + ": already exists");
       }
       if (target.inode() == source.inode()) {
         return new Done(); // two names of one file, or the same name: POSIX leaves both
@@ -208,7 +208,7 @@ public final class Namespace {
     InodeRow row = Inodes.directory(c, parent);
     Inodes.validName(name);
     if (c.entry(parent, name) != null) {
-      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": exists already");
+      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
     }
     return row;
   }

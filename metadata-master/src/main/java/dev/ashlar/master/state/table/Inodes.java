@@ -51,7 +51,7 @@ public final class Inodes {
       case PACK ->
           throw new Refusal(
               ErrorCode.INVALID,
-              path(t, inode) + ": is a pack of small files, which is changed through these only");
+              path(t, inode) + ": is a pack of small files and cannot be changed directly");
     }
     return row;
   }
@@ -84,7 +84,7 @@ public final class Inodes {
               + bytes.length
               + " bytes is too long: at most "
               + Keys.MAX_NAME_BYTES
-              + " are possible");
+              + " are allowed");
     }
     if (!new String(bytes, UTF_8).equals(name)) {
       throw new Refusal(ErrorCode.INVALID, "A name must be valid Unicode text");
