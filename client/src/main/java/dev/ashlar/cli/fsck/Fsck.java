@@ -328,7 +328,7 @@ public final class Fsck {
       if (now == null) {
         return List.of(); // removed, or cut off meanwhile
       }
-      boolean changed = now.version() != seen.version();
+      boolean changed = now.version() != seen.version() || !now.blocks().equals(seen.blocks());
       if (look > 0 && !changed) {
         break;
       }

@@ -365,4 +365,13 @@ class FsckTest {
     FsckReport r = run("/f3", i -> i == 3, true);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L, Problem.Kind.UNVERIFIED, 1L), r.counts());
   }
+
+  @Test
+  void aBlockThatMovesWhileItIsRecheckedIsNotMissing() throws IOException {
+    BlockKey moved = new BlockKey(3, 1, 0);
+    cluster.disk(3).put(moved, cluster.disk(0).remove(moved));
+    cluster.beforeSecondLook(
+        () -> cluster.beforeSecondLook(() -> place(3, 0, new BlockPlace("server-3:1", 13, false))));
+    assertTrue(run("/f3", i -> i == 3, false).clean(), told::toString);
+  }
 }
