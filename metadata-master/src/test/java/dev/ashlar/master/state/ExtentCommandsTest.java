@@ -379,7 +379,7 @@ final class ExtentCommandsTest {
       World.attr(
           w.commit(
               file,
-              (first + 250) * 16 * UNIT,
+              (first + 250) * UNIT * 16,
               false,
               w.allocate(file, first, 250, true, 1).stream()
                   .map(p -> x.seal(p, x.units(16)))

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.io.DataInputStream;
@@ -59,9 +60,7 @@ final class Level1ReplayTest {
   /** Covers the reply and the store, except error texts and the descriptions of hardware. */
   private static int checksum(Message reply, ReadTxn txn) {
     CRC32C crc = new CRC32C();
-    crc.update(
-        RecordCodec.encodeMessage(
-            reply instanceof ErrorReply e ? new ErrorReply(e.code(), "") : reply));
+    crc.update(RecordCodec.encodeMessage(withoutText(reply)));
     List<Byte> skipped =
         Stream.of(Table.REPLIES, Table.DISKS, Table.SERVERS).map(t -> t.key()[2]).toList();
     txn.scan(
@@ -86,5 +85,22 @@ final class Level1ReplayTest {
             Collectors.toMap(
                 Attr::inode,
                 a -> new ExtentView(t).page(a.inode(), a.version(), 0, a.size(), 1_000).extents()));
+  }
+
+  private static Message withoutText(Message reply) {
+    return switch (reply) {
+      case ErrorReply e -> new ErrorReply(e.code(), "");
+      case MasterReply.Packed p ->
+          new MasterReply.Packed(
+              p.outcomes().stream()
+                  .map(one ->
+                      one.refusal() == null
+                          ? one
+                          : new MasterReply.PackedOutcome(
+                              null, new ErrorReply(one.refusal().code(), "")))
+                  .toList(),
+              p.next());
+      default -> reply;
+    };
   }
 }
