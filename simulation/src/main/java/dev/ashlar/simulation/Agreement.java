@@ -2,6 +2,7 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -90,7 +91,7 @@ final class Agreement {
       if (c instanceof LogCommand.SetDiskState m
           && m.state() == DiskState.FAILED
           && !harmed.contains(m.disk())) {
-        throw new Violation("Disk " + m.disk() + " is called failed, and nothing happened to it");
+        throw new Violation("Disk " + DiskName.id(m.disk()) + " was marked failed without a fault");
       }
     } catch (DecodeException e) {
       throw new Violation("A committed command cannot be read", e);

@@ -11,6 +11,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.RiskPage;
@@ -113,7 +114,13 @@ public final class RiskCommand implements CliCommand {
 
   private static Set<ClusterStatus.Disk> select(AshlarFileSystem fs, List<LossSelector> selectors)
       throws UsageException, IOException {
-    var _ = fs.health(); // waits out an election: only the leader's status lists disks
+    try {
+      var _ = fs.health(); // waits out an election: only the leader's status lists disks
+    } catch (AshlarException e) {
+      throw e.code() == ErrorCode.UNSUPPORTED_VERSION
+          ? new FailedException("The leader's version has no risk analysis: upgrade the masters", e)
+          : e;
+    }
     ClusterStatus status = fs.status();
     if (!status.answeredBy().equals(status.leader())) {
       throw new FailedException("The masters are electing a leader: try again");

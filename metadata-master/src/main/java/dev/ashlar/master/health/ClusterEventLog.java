@@ -17,9 +17,16 @@ import org.slf4j.event.Level;
 
 /** Writes one line for each change of a server, a disk or the cluster's health. Not thread-safe. */
 public final class ClusterEventLog {
-  /** Codes whose events are logged as changes of a server or disk. */
+  /** Codes whose events have their own line, from this class or the responsible duty. */
   private static final Set<String> LOGGED_AS_EVENTS =
-      Set.of("SERVER_DOWN", "DISK_FAILED", "DISK_FULL");
+      Set.of(
+          "SERVER_DOWN",
+          "DISK_FAILED",
+          "DISK_FULL",
+          "DISK_HELD_BACK",
+          "DATA_LOST",
+          "DATA_UNAVAILABLE",
+          "REBUILD_STALLED");
 
   private final BiConsumer<Level, String> log;
   private final Map<String, String> serverStates = new HashMap<>();

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
+import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -191,6 +192,9 @@ public final class StatusChecks {
   }
 
   private void checkAttachedDisk(Disk disk) {
+    if (disk.error().startsWith(DiskHold.PREFIX)) {
+      return; // reported as DISK_HELD_BACK
+    }
     if (!view.disk(disk.id()).health().readable()) {
       warn(
           "DISK_UNAVAILABLE",
@@ -216,8 +220,10 @@ public final class StatusChecks {
     return "Disk " + DiskName.of(disk.id(), disk.server(), disk.path());
   }
 
+  /** Returns the disk's error, without the server's own introduction of the disk. */
   static String cause(Disk disk) {
-    return disk.error().isEmpty() ? "" : ": " + disk.error();
+    String error = disk.error().replaceFirst("^Disk " + DiskName.id(disk.id()) + " .*?: ", "");
+    return error.isEmpty() ? "" : ": " + error;
   }
 
   private void warn(String code, String message, String remedy) {

@@ -10,6 +10,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
+import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
@@ -103,6 +104,16 @@ final class StatusChecksTest {
     cluster("up");
     disks.add(new Disk(9, "s1", "/e", "up", 100 * GIB, 99 * GIB, GIB, 0, ""));
     assertEquals("ERROR [CLUSTER_FULL, DISK_FULL]", verdict());
+  }
+
+  @Test
+  void describesADiskProblemOnce() {
+    cluster("up", "up");
+    disks.add(new Disk(8, "s1", "/e", "failed", GIB, 0, 0, 0, "Disk 8 at /e failed: I/O error"));
+    disks.add(new Disk(9, "s1", "/f", "suspect", GIB, 0, 0, 0, DiskHold.PREFIX + "blank"));
+    assertEquals(
+        List.of("Disk 8 (s1, /e) failed: I/O error"),
+        report().reasons().stream().map(HealthReason::message).toList());
   }
 
   @Test
