@@ -43,7 +43,7 @@ final class ElectionTimeoutsTest {
     try (TestGroup group = new TestGroup(dir, 2, timeout(400))) {
       group.count("a");
       group.stop("n1");
-      RatisReplicator slow = group.start("n1", timeout(3_000));
+      RatisReplicator slow = group.start("n1", timeout(10_000));
       group.count("a");
       if (!slow.isLeader()) {
         group.leader().transfer("n1");

@@ -254,7 +254,7 @@ class RpcServerFaultTest {
               () ->
                   client.call(server.address(), new MasterRequest.ReadLink(1), EchoServer.TIMEOUT));
       assertEquals(ErrorCode.UNAVAILABLE, e.code());
-      assertTrue(e.getMessage().contains("all the 2 connections"), e::getMessage);
+      assertTrue(e.getMessage().contains("limit of 2 connections"), e::getMessage);
       first.close();
       Await.until("there is room again", () -> answers(server));
     }
