@@ -9,6 +9,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
@@ -66,6 +67,19 @@ public final class HealthMonitor {
     events =
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
     checks.add(_ -> liveness.healthReasons());
+    checks.add(_ -> pendingUpgrade(metadata.level()));
+  }
+
+  static List<HealthReason> pendingUpgrade(int level) {
+    if (level >= FeatureLevel.LATEST) {
+      return List.of();
+    }
+    return List.of(
+        HealthReason.warn(
+            "UPGRADE_PENDING",
+            "The cluster runs at feature level %s of %s, so newer features are disabled"
+                .formatted(level, FeatureLevel.LATEST),
+            "Update all masters and chunk servers, then run 'ashlar upgrade'"));
   }
 
   /** Adds a source of reasons to every later report. */
