@@ -82,6 +82,7 @@ final class BeyondTolerance {
       m.destroy(m.disks(), random);
     }
     cluster.start();
+    health.acceptBlankDisks();
     health.awaitServing();
     Set<String> unreadable = unreadable();
     List<String> named = namedAsLost();

@@ -7,7 +7,10 @@ import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.DiskHold;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -146,6 +149,35 @@ final class Health {
               && s.redundancy().degraded() == 0
               && s.redundancy().whole() + s.redundancy().lost() == s.redundancy().chunks();
         });
+  }
+
+  /** Accepts the paths of destroyed disks, as an operator would, until all disks are up. */
+  void acceptBlankDisks() {
+    long start = System.nanoTime();
+    Await.until(
+        "all blank disks are accepted",
+        LIMIT,
+        () -> {
+          ClusterStatus s = files.get().status();
+          for (ClusterStatus.Disk d : s.disks()) {
+            if (d.error().startsWith(DiskHold.PREFIX)) {
+              accept(d);
+            }
+          }
+          return notServing(s).isEmpty()
+              && s.servers().stream()
+                  .allMatch(x -> x.silentMs() < (System.nanoTime() - start) / 1_000_000);
+        });
+  }
+
+  private void accept(ClusterStatus.Disk disk) throws AshlarException {
+    try {
+      files.get().administer("disk-accept", List.of(disk.server() + ":" + disk.path(), "force"));
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) { // else released since the status was read
+        throw e;
+      }
+    }
   }
 
   ClusterStatus status() throws Exception {
