@@ -110,6 +110,7 @@ public final class ChunkServer implements AutoCloseable {
                 + config.name()
                 + " listens on all addresses: set --advertise to the HOST:PORT that others should use");
       }
+      warnIfNameIsLoopback();
       Outside.Sender masters = outside.masters(config.name());
       own(masters);
       Outside.Sender others = outside.servers(config.name());
@@ -160,6 +161,20 @@ public final class ChunkServer implements AutoCloseable {
       if (!started) {
         close();
       }
+    }
+  }
+
+  /** Debian's /etc/hosts maps the machine's own name to 127.0.1.1. */
+  private void warnIfNameIsLoopback() {
+    if (!address.isUnresolved()
+        && address.getAddress().isLoopbackAddress()
+        && !listenHost.equals("localhost")
+        && !listenHost.equals(address.getAddress().getHostAddress())) {
+      LOG.warn(
+          "{} resolves to a loopback address here, so other hosts cannot connect: correct /etc/hosts, or use --listen 0.0.0.0:{} --advertise {}",
+          listenHost,
+          address.getPort(),
+          advertised());
     }
   }
 

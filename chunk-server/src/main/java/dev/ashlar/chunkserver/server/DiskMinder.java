@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.scrub.DiskScrub;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -69,7 +70,7 @@ final class DiskMinder {
             timing.scrubBytesPerSecond(),
             clockMs,
             outbox::bad);
-    name = server + "-disk-" + disk.id();
+    name = server + "-disk-" + DiskName.id(disk.id());
   }
 
   /** Starts at the wall clock but is never set back, which would delay a scrub. */

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.World;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +49,8 @@ final class DiskThreads {
     if (ended) {
       throw new RejectedExecutionException(name + " has ended");
     }
-    return pools.computeIfAbsent(disk, d -> world.pool(name + "-" + d, threads, waiting));
+    return pools.computeIfAbsent(
+        disk, d -> world.pool(name + "-" + DiskName.id(d), threads, waiting));
   }
 
   /** Ends as {@link Pools#stop} does. */

@@ -411,7 +411,7 @@ final class Disks implements AutoCloseable {
     openings.forEach(o -> o.gate.close());
     List<World.Running> ends = new ArrayList<>();
     for (ServedDisk d : disks) {
-      ends.add(world.start(server + "-end-" + d.id(), d.store()::end));
+      ends.add(world.start(server + "-end-" + DiskName.id(d.id()), d.store()::end));
     }
     long untilNs = world.nanoTime() + END_LIMIT.toNanos();
     for (World.Running end : ends) {
