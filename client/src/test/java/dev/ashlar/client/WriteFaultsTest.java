@@ -175,7 +175,7 @@ class WriteFaultsTest {
       assertEquals(ErrorCode.UNAVAILABLE, e.code());
       assertTrue(e.getMessage().contains("'f'"), e.getMessage());
       assertTrue(
-          e.getMessage().contains("needed are " + POLICY.minimumBlocks() + " blocks"),
+          e.getMessage().contains("it needs " + POLICY.minimumBlocks() + " blocks"),
           e.getMessage());
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
       FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);

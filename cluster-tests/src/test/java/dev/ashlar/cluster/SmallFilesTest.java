@@ -6,11 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +41,7 @@ class SmallFilesTest {
       assertTrue(chunks < FILES / 5, "chunks of " + FILES + " files: " + chunks);
       cluster.run("stat", "/tree/f0").mustSucceed();
       same(cluster, tree, dir.resolve("first"));
+      long before = files.status().dataBytes(); // no pack has dead bytes yet
 
       for (int i = 0; i < FILES; i++) {
         if (i % 4 != 0) {
@@ -45,10 +50,12 @@ class SmallFilesTest {
           files.unlink(files.resolve(i % 2 == 0 ? "/tree" : "/tree/below").attr().inode(), "f" + i);
         }
       }
-      long before = files.status().dataBytes();
-      assertTrue(new Compactor(files, Duration.ZERO).round(() -> true) > 0);
-      assertEquals(0, new Compactor(files, Duration.ZERO).round(() -> true), "once is enough");
-      assertTrue(files.status().dataBytes() < before / 2);
+      Compactor compactor = new Compactor(files, Duration.ZERO);
+      // Deleted files count as live until the pins of the last read expire.
+      Await.until(
+          "the packs shrink and compaction comes to rest",
+          LIMIT,
+          () -> compactor.round(() -> true) == 0 && packBytes(files) < before / 2);
       Await.until(
           "what was copied elsewhere is deleted",
           LIMIT,
@@ -61,6 +68,20 @@ class SmallFilesTest {
       cluster.kill("server-5");
       same(cluster, tree, dir.resolve("third"));
     }
+  }
+
+  /** The size of the chunks that hold the files that are kept, including dead bytes. */
+  private static long packBytes(AshlarFileSystem files) throws IOException {
+    Map<Long, Long> byChunk = new HashMap<>();
+    for (int i = 0; i < FILES; i += 4) {
+      long inode = files.resolve("/tree/f" + i).attr().inode();
+      files
+          .extents(
+              new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1, 0))
+          .chunks()
+          .forEach(chunk -> byChunk.put(chunk.place().chunk(), chunk.place().storedLength()));
+    }
+    return byChunk.values().stream().mapToLong(Long::longValue).sum();
   }
 
   private static void same(LocalCluster cluster, Path tree, Path to) throws IOException {

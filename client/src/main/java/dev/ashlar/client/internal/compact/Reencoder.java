@@ -11,7 +11,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -49,11 +51,18 @@ public final class Reencoder {
   public static void run(
       ClientServices services, List<Long> inodes, String policy, ProgressListener progress)
       throws AshlarException {
+    services.level().requireExtents("Changing the policy of a file");
     // All policies first: shared data then moves once and stays shared.
     List<Attr> files = new ArrayList<>();
     for (long inode : inodes) {
       try {
-        files.add(setPolicy(services, inode, policy));
+        Attr file =
+            services
+                .masters()
+                .query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class)
+                .attr();
+        boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
+        files.add(alreadySet ? file : setPolicy(services, inode, policy));
       } catch (AshlarException e) {
         ignoreIfDeleted(e);
       }
