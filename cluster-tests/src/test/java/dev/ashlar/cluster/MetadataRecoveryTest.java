@@ -116,6 +116,8 @@ final class MetadataRecoveryTest {
       assertTrue(fsck.contains("relocated: /deleted\n  written since, and kept: 3 blocks"), fsck);
       assertFalse(fsck.contains("/kept"), fsck);
 
+      String refusal = cluster.run("metadata", "purge", "--yes").err();
+      assertTrue(refusal.contains("missing or unreachable"), refusal);
       fs.unlink(Attr.ROOT, "deleted");
       cluster.run("metadata", "purge", "--yes").mustSucceed();
       awaitBlocks(fs, 6);

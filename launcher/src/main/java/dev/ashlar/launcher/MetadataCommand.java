@@ -169,6 +169,9 @@ final class MetadataCommand implements CliCommand {
           consequence + ". Review 'ashlar fsck', then repeat the command with --yes");
     }
     try (Connection connection = Connection.open(in)) {
+      if (request instanceof RecoveryRequest.Purge(boolean force) && !force) {
+        RollbackFindings.requireCompleteFiles(connection.fs(), in.terminal());
+      }
       in.terminal().out().println(connection.fs().recovery(request, MasterReply.Text.class).text());
     }
   }

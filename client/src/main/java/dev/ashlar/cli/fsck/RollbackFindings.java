@@ -1,11 +1,14 @@
 package dev.ashlar.cli.fsck;
 
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
 
@@ -46,6 +49,23 @@ public final class RollbackFindings {
             + report.counts().getOrDefault(Problem.Kind.UNEXPECTED, 0L)
             + " blocks (disks do not record file names)");
     out.println(advice(state));
+  }
+
+  /**
+   * Fails unless every file has all its blocks where the metadata expects them. A block that moved
+   * after a backup looks unknown, and the masters notice that only once they have compared its
+   * former disk. Purging earlier would delete the only copy.
+   */
+  public static void requireCompleteFiles(AshlarFileSystem fs, Terminal terminal)
+      throws IOException {
+    try (ClusterFsck cluster = new ClusterFsck(fs);
+        Progress progress = Progress.start("fsck", terminal)) {
+      FsckReport report = new Fsck(cluster, progress, _ -> {}).run("/", null, false);
+      if (report.counts().keySet().stream().anyMatch(kind -> kind != Problem.Kind.UNEXPECTED)) {
+        throw new FailedException(
+            "Some blocks are missing or unreachable, and their rebuild may need the kept blocks. Wait for the rebuild and remove the files that 'ashlar fsck' still reports as lost, or use --force");
+      }
+    }
   }
 
   /** The state of the metadata and the operator's next step. */
