@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Disks run full: first one, then all. What was accepted stays, what does not fit is refused in one
  * clear sentence, and deleting makes room (P7).
  */
+@Tag("extended")
 class DiskFullTest {
   private static final int FILE_BYTES = 6 << 20;
   private static final int TOO_BIG_BYTES = 200 << 20;

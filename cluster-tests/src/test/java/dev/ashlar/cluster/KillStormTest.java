@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * Processes are killed at random moments while clients change everything; afterwards every answer
  * that was given must still be true (P1, P2, P4).
  */
+@Tag("extended")
 class KillStormTest {
   private static final int MASTERS = 3;
   private static final int SERVERS = 6;

@@ -16,12 +16,14 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * What concurrent clients saw of a few names, while leaders are killed and stopped, must have one
  * explanation (P4). A file is known by its mode bits.
  */
+@Tag("extended")
 class MetadataHistoryTest {
   private static final int CLIENTS = 4;
   private static final int DIRECTORIES = 6;

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A server that stands still for a while must neither stop the others nor do harm when it comes
  * back (P2, P5).
  */
+@Tag("extended")
 class PauseTest {
   @Test
   void readsAndWritesGoOnWhileAServerIsStopped(@TempDir Path dir) throws IOException {

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Those who rebuild a lost disk, and the master who has them do it, are killed in the middle of it
  * (P1, P6). rs-3-2 on seven servers, with a rebuild that is slow enough to be met.
  */
+@Tag("extended")
 class RebuildKillTest {
   private static final int SERVERS = 7;
   private static final int BYTES = 150 << 20;

@@ -16,10 +16,12 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Small files share chunks, survive what all files survive, and give their space back. */
+@Tag("extended")
 class SmallFilesTest {
   private static final int FILES = 600;
   private static final Duration LIMIT = Duration.ofMinutes(2);

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
  * A real cluster under real faults, as {@code bin/ashlar torture} runs it. Where the rights for
  * disks that fail or for network namespaces are missing, it says so and does without them.
  */
+@Tag("extended")
 class TortureTest {
   private static final int SEEDS = 1 << 30;
 

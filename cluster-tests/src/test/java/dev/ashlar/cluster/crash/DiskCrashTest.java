@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * filled and emptied, and opens what a crash at each point may leave: with the real files, the real
  * index and the identity. {@code -Dashlar.seed=N} makes the same choices again.
  */
+@Tag("extended")
 final class DiskCrashTest {
   private static final long CLUSTER = 4711;
 

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * on what a crash at each point of it may leave. {@code -Dashlar.seed=N} makes the same choices
  * again; {@code -Dashlar.rounds=N} is the number of random states at each point of the long form.
  */
+@Tag("extended")
 final class MasterCrashTest {
   private static final int COMMANDS = 14;
 

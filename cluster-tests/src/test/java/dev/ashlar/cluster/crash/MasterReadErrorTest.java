@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * says so in a sentence and changes nothing, so that all is there once the disk reads again. (The
  * store is mapped into memory: an unreadable page of it ends the process.)
  */
+@Tag("extended")
 final class MasterReadErrorTest {
   private static final String SNAPSHOT = ".*/snapshot\\.[0-9_]+";
 

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * read well and are not on media. What the next process reads of them must be on media before it
  * counts.
  */
+@Tag("extended")
 final class MasterSyncErrorTest {
   @TempDir Path dir;
   private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
