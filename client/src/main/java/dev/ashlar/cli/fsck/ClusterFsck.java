@@ -11,8 +11,10 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -71,6 +73,11 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   @Override
   public ClusterStatus status() throws AshlarException {
     return fs.status();
+  }
+
+  @Override
+  public MasterReply.Files scanFiles(ScanFiles request) throws AshlarException {
+    return fs.scanFiles(request);
   }
 
   @Override

@@ -5,11 +5,16 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -17,10 +22,42 @@ import org.jspecify.annotations.Nullable;
 public interface FsckCluster {
   ClusterStatus status() throws AshlarException;
 
-  ContentPage scanContent(ScanContent request) throws AshlarException;
+  /** The listing of release 0.1.0, which cannot express overwritten or cloned files. */
+  MasterReply.Files scanFiles(ScanFiles request) throws AshlarException;
 
-  /** A chunk as it is now, or null if no file refers to it any more. */
-  @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException;
+  /** A page of files. The default translates {@link #scanFiles}; its offsets count chunks. */
+  default ContentPage scanContent(ScanContent request) throws AshlarException {
+    ScanFiles asked =
+        new ScanFiles(Math.max(0, request.inode() - 1), request.limit(), (int) request.offset(), 0);
+    MasterReply.Files page = scanFiles(asked);
+    List<FileContent> files = new ArrayList<>();
+    for (MasterReply.FileChunks file : page.files()) {
+      List<Chunk> chunks =
+          file.chunks().stream().map(c -> new Chunk(file.attr().policy(), c, false)).toList();
+      files.add(
+          new FileContent(file.attr(), file.path(), asked.continues(file.attr().inode()), chunks));
+    }
+    ScanFiles next = page.next(request.limit());
+    return new ContentPage(
+        files,
+        next == null ? null : new ScanContent(next.after() + 1, next.firstChunk(), next.limit()));
+  }
+
+  /** A chunk as it is now, or null if no file refers to it any more. The default scans for it. */
+  default @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException {
+    for (ScanContent request = ScanContent.all(1_000); request != null; ) {
+      ContentPage page = scanContent(request);
+      for (FileContent file : page.files()) {
+        for (Chunk candidate : file.chunks()) {
+          if (candidate.place().chunk() == chunk) {
+            return candidate.place();
+          }
+        }
+      }
+      request = page.next();
+    }
+    return null;
+  }
 
   /**
    * @param server host:port

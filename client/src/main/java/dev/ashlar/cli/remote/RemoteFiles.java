@@ -64,17 +64,32 @@ public interface RemoteFiles {
 
   FileWriter stage(long parent, String name, StageOptions options) throws AshlarException;
 
-  Attr cloneFile(long source, long parent, String name, StageOptions options)
-      throws AshlarException;
+  default Attr cloneFile(long source, long parent, String name, StageOptions options)
+      throws AshlarException {
+    throw unsupported("clone files");
+  }
 
-  Attr setPolicy(long file, String policy) throws AshlarException;
+  default Attr setPolicy(long file, String policy) throws AshlarException {
+    throw unsupported("change policies");
+  }
 
-  void reencode(List<Long> inodes, String policy, ProgressListener progress) throws AshlarException;
+  default void reencode(List<Long> inodes, String policy, ProgressListener progress)
+      throws AshlarException {
+    throw unsupported("change policies");
+  }
 
   /** Sets the policy that new files in a directory get. */
-  void setDirectoryPolicy(long directory, String policy) throws AshlarException;
+  default void setDirectoryPolicy(long directory, String policy) throws AshlarException {
+    throw unsupported("change policies");
+  }
 
   FileReader reader(long inode) throws AshlarException;
 
   FileReader reader(String path, boolean followLast) throws AshlarException;
+
+  /** For implementations written before these operations existed. */
+  private AshlarException unsupported(String action) {
+    return new AshlarException(
+        ErrorCode.UNSUPPORTED_VERSION, getClass().getName() + " cannot " + action);
+  }
 }

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -155,36 +156,39 @@ final class FakeFsckCluster implements FsckCluster {
 
   /** Pages of one file, with at most two chunks. */
   @Override
-  public synchronized ContentPage scanContent(ScanContent request) {
-    Long inode = files.ceilingKey(request.inode());
+  public synchronized MasterReply.Files scanFiles(ScanFiles request) {
+    Long inode = files.higherKey(request.after());
     if (inode == null) {
-      return new ContentPage(List.of(), null);
+      return new MasterReply.Files(List.of(), false, 0);
     }
     MasterReply.FileChunks file = files.get(inode);
-    long first = request.offset() / LENGTH;
-    List<Chunk> chunks =
-        file.chunks().stream()
-            .skip(first)
-            .limit(2)
-            .map(c -> new Chunk(POLICY.toString(), c, false))
-            .toList();
-    return new ContentPage(
-        List.of(new FileContent(file.attr(), file.path(), first > 0, chunks)),
-        first + 2 < file.chunks().size()
-            ? new ScanContent(inode, (first + 2) * LENGTH, 1)
-            : new ScanContent(inode + 1, 0, 1));
+    int first = request.firstChunk();
+    List<ChunkPlace> chunks = file.chunks().stream().skip(first).limit(2).toList();
+    return new MasterReply.Files(
+        List.of(new MasterReply.FileChunks(file.attr(), file.path(), chunks, 0)),
+        true,
+        first + 2 < file.chunks().size() ? first + 2 : 0);
+  }
+
+  /** A chunk's policy need not be its file's. */
+  @Override
+  public ContentPage scanContent(ScanContent request) throws AshlarException {
+    ContentPage page = FsckCluster.super.scanContent(request);
+    List<FileContent> listed = new ArrayList<>();
+    for (FileContent file : page.files()) {
+      List<Chunk> chunks =
+          file.chunks().stream().map(c -> new Chunk(POLICY.toString(), c.place(), false)).toList();
+      listed.add(new FileContent(file.attr(), file.path(), file.continued(), chunks));
+    }
+    return new ContentPage(listed, page.next());
   }
 
   @Override
-  public synchronized ChunkPlace inspect(long group, long chunk) {
+  public synchronized ChunkPlace inspect(long group, long chunk) throws AshlarException {
     Runnable change = beforeSecondLook;
     beforeSecondLook = () -> {};
     change.run();
-    return files.values().stream()
-        .flatMap(f -> f.chunks().stream())
-        .filter(c -> c.chunk() == chunk)
-        .findFirst()
-        .orElse(null);
+    return FsckCluster.super.inspect(group, chunk);
   }
 
   /** Adds a file that refers to the chunk of {@code source} so many times. */
