@@ -6,11 +6,11 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
 import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
+import dev.ashlar.protocol.message.PosixCommand;
 
 /** Fills in the placement groups of extent commands before they are proposed. */
 final class ExtentAllocations {
@@ -21,17 +21,15 @@ final class ExtentAllocations {
     long[] groups(Policy policy, Allocation allocation, boolean mayWait) throws AshlarException;
   }
 
-  static Command fill(ExtentCommand command, Metadata metadata, Chooser chooser)
+  static Command fill(Command.Extension command, Metadata metadata, Chooser chooser)
       throws AshlarException {
     return switch (command) {
       case AllocateChunks a ->
           new AllocateChunks(
               a.inode(), a.epoch(), placed(a.allocation(), chooser, true), a.discardSlots());
-      case CommitExtents c ->
-          c.withNext(
-              metadata.noSpace(c.next()).isEmpty()
-                  ? placedIfPossible(c.next(), chooser)
-                  : Allocation.NONE);
+      case CommitExtents c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
+      case PosixCommand.CommitSmallFiles c ->
+          c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case SetFilePolicy p -> {
         // A policy that cannot be placed would make the file unwritable.
         var _ = placed(Allocation.of(p.policy(), 0, 1, true), chooser, true);
@@ -42,9 +40,9 @@ final class ExtentAllocations {
   }
 
   /** A commit must not fail or wait because the chunks after it have no place. */
-  private static Allocation placedIfPossible(Allocation a, Chooser chooser) {
+  private static Allocation placedIfPossible(Allocation a, Metadata metadata, Chooser chooser) {
     try {
-      return placed(a, chooser, false);
+      return metadata.noSpace(a).isEmpty() ? placed(a, chooser, false) : Allocation.NONE;
     } catch (AshlarException e) {
       return Allocation.NONE;
     }

@@ -19,7 +19,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -286,7 +285,7 @@ public final class Leader {
   }
 
   private Command chosen(Command command) throws AshlarException {
-    if (command instanceof ExtentCommand extents) {
+    if (command instanceof Command.Extension extents) {
       return ExtentAllocations.fill(extents, metadata, this::groups);
     }
     Policy policy = metadata.read(txn -> new Queries(txn).placementPolicy(command));

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -39,6 +40,7 @@ public final class Metadata {
   private final KeyValueStore store;
   private final World world;
   private final AtomicLong changes = new AtomicLong();
+  private final LongPolls longPolls;
   private Dated topology;
 
   private record Dated(Topology topology, long atNs) {}
@@ -47,11 +49,16 @@ public final class Metadata {
     this.world = world;
     this.replicator = replicator;
     this.store = store;
+    longPolls = new LongPolls(this, world);
     topology = new Dated(read(Topology::load), world.nanoTime());
   }
 
   World world() {
     return world;
+  }
+
+  public LongPolls longPolls() {
+    return longPolls;
   }
 
   public Replicator replicator() {
@@ -86,7 +93,7 @@ public final class Metadata {
           Command.Stage _,
           Command.Allocate _ ->
           store.full();
-      case CloneRange _ -> store.full();
+      case CloneRange _, PosixCommand.CreateHeld _, PosixCommand.MakeSpecial _ -> store.full();
       case AllocateChunks a -> noSpace(a.allocation());
       case Command.CommitPack p when !p.files().isEmpty() -> store.full();
       default -> "";
@@ -130,6 +137,7 @@ public final class Metadata {
         .thenApply(reply -> {
           if (!(command instanceof HistoryCommand.Checkpoint)) {
             changes.incrementAndGet();
+            longPolls.stateChanged();
           }
           return decode(reply);
         });

@@ -12,6 +12,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -19,8 +20,11 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.Arrays;
@@ -95,6 +99,10 @@ final class Front implements RpcHandler {
       administer(r, a, node);
       return;
     }
+    if (request instanceof StaleRequest stale) {
+      pooled(r, () -> node.metadata().read(txn -> staleQuery(stale, txn)));
+      return;
+    }
     Leader leader = node.leadership().leader();
     if (leader == null) {
       notLeader(r, node);
@@ -102,6 +110,7 @@ final class Front implements RpcHandler {
     }
     switch (request) {
       case MasterRequest.Submit s -> submit(r, s, node, leader);
+      case PosixRequest poll -> longPoll(r, poll, node);
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
       case MasterRequest.Administer a -> administer(r, a, node);
@@ -140,6 +149,33 @@ final class Front implements RpcHandler {
             fail(r, Metadata.explain(failure), node);
           }
         });
+  }
+
+  private void longPoll(RpcRequest r, PosixRequest poll, Node node) {
+    Runnable park =
+        () -> {
+          var _ =
+              node.metadata()
+                  .longPolls()
+                  .answer(poll)
+                  .whenComplete((reply, failure) -> {
+                    if (failure == null) {
+                      r.reply(reply);
+                    } else {
+                      fail(r, Metadata.explain(failure), node);
+                    }
+                  });
+        };
+    var _ =
+        node.replicator()
+            .readBarrier()
+            .whenComplete((_, failure) -> {
+              if (failure == null) {
+                run(r, park);
+              } else {
+                fail(r, Metadata.explain(failure), node);
+              }
+            });
   }
 
   /** Whether the answer rests on a few rows. */
@@ -251,17 +287,32 @@ final class Front implements RpcHandler {
       MasterRequest request, ReadTxn txn, ClusterView view, Tokens tokens) throws AshlarException {
     Queries q = new Queries(txn);
     return switch (request) {
-      case MasterRequest.Resolve m -> q.resolve(m.path(), m.followLast());
-      case MasterRequest.Lookup m -> new MasterReply.AttrReply(q.lookup(m.parent(), m.name()));
-      case MasterRequest.GetAttr m -> new MasterReply.AttrReply(q.attr(m.inode()));
-      case MasterRequest.ReadDir m -> q.readDir(m.inode(), m.after(), m.limit());
-      case MasterRequest.ReadLink m -> new MasterReply.Text(q.readLink(m.inode()));
       case MasterRequest.GetXattr m -> new MasterReply.Bytes(q.xattr(m.inode(), m.name()));
       case MasterRequest.ListXattrs m -> new MasterReply.Names(q.xattrs(m.inode()));
       case MasterRequest.ListPacks m -> q.packs(m.after(), m.limit());
       case MasterRequest.GetPack m -> q.packFiles(m.inode());
       case MasterRequest.ScanFiles m -> q.scanFiles(m, view, tokens);
       case MasterRequest.ExplainBlocks m -> q.explain(m.disk(), m.blocks());
+      default -> nameQuery(request, q);
+    };
+  }
+
+  private static MasterReply staleQuery(StaleRequest request, ReadTxn txn) throws AshlarException {
+    Queries q = new Queries(txn);
+    if (!q.exists(Attr.ROOT)) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "This master has no metadata yet");
+    }
+    return nameQuery(request.query(), q);
+  }
+
+  /** The queries that may be stale. */
+  private static MasterReply nameQuery(MasterRequest request, Queries q) throws AshlarException {
+    return switch (request) {
+      case MasterRequest.Resolve m -> q.resolve(m.path(), m.followLast());
+      case MasterRequest.Lookup m -> new MasterReply.AttrReply(q.lookup(m.parent(), m.name()));
+      case MasterRequest.GetAttr m -> new MasterReply.AttrReply(q.attr(m.inode()));
+      case MasterRequest.ReadDir m -> q.readDir(m.inode(), m.after(), m.limit());
+      case MasterRequest.ReadLink m -> new MasterReply.Text(q.readLink(m.inode()));
       default ->
           throw new AshlarException(
               ErrorCode.INVALID, "A master does not answer " + request.getClass().getSimpleName());
@@ -282,6 +333,7 @@ final class Front implements RpcHandler {
           Command.Allocate _,
           Command.CommitPack _,
           ExtentCommand.AllocateChunks _,
+          PosixCommand.CommitSmallFiles _,
           ExtentCommand.SetFilePolicy _,
           ExtentCommand.CommitExtents _ ->
           run(

@@ -14,6 +14,8 @@ import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.Names;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.WriteTxn;
@@ -22,6 +24,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
 import java.util.function.BiConsumer;
 
 /**
@@ -83,30 +86,36 @@ public final class MetadataState {
     Staging staging = new Staging(c);
     Writers writers = new Writers(c, leases, contents, names, staging);
     Commits commits = new Commits(c, leases, contents, names);
-    return switch (command) {
-      case Command.OpenSession _ -> new MasterReply.Done();
-      case Command.CloseSession _ -> new MasterReply.Done();
-      case Command.Mkdir m -> namespace.mkdir(m);
-      case Command.Create m -> writers.create(client, m);
-      case Command.Mknod m -> writers.mknod(m);
-      case Command.Stage m -> writers.stage(client, m);
-      case Command.AcquireLease m -> writers.acquire(client, m.inode());
-      case Command.Allocate m -> writers.allocate(client, m);
-      case Command.Commit m -> commits.commit(client, m);
-      case Command.CommitPack m ->
-          new Packing(c, leases, contents, names, commits, staging, writers).commit(client, m);
-      case Command.ReleaseLease m -> writers.release(client, m);
-      case Command.Truncate m -> writers.truncate(client, m);
-      case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
-      case Command.Unlink m -> namespace.unlink(m);
-      case Command.Rmdir m -> namespace.rmdir(m);
-      case Command.Rename m -> namespace.rename(m);
-      case Command.Symlink m -> namespace.symlink(m);
-      case Command.HardLink m -> namespace.hardLink(m);
-      case Command.SetAttr m -> new Attributes(c).set(m);
-      case Command.SetXattr m -> new Attributes(c).setXattr(m);
-      case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
-    };
+    Message reply =
+        switch (command) {
+          case Command.OpenSession _ -> new MasterReply.Done();
+          case Command.CloseSession _ -> new MasterReply.Done();
+          case Command.Mkdir m -> namespace.mkdir(m);
+          case Command.Create m -> writers.create(client, m);
+          case Command.Mknod m -> writers.mknod(m);
+          case Command.Stage m -> writers.stage(client, m);
+          case Command.AcquireLease m -> writers.acquire(client, m.inode());
+          case Command.Allocate m -> writers.allocate(client, m);
+          case Command.Commit m -> commits.commit(client, m);
+          case Command.CommitPack m ->
+              new Packing(c, leases, contents, names, commits, staging, writers).commit(client, m);
+          case Command.ReleaseLease m -> writers.release(client, m);
+          case Command.Truncate m -> writers.truncate(client, m);
+          case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
+          case Command.Unlink m -> namespace.unlink(m);
+          case Command.Rmdir m -> namespace.rmdir(m);
+          case Command.Rename m -> namespace.rename(m);
+          case Command.Symlink m -> namespace.symlink(m);
+          case Command.HardLink m -> namespace.hardLink(m);
+          case Command.SetAttr m -> new Attributes(c).set(m);
+          case Command.SetXattr m -> new Attributes(c).setXattr(m);
+          case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
+          case PosixCommand m ->
+              new PosixCommands(c, writers, new ExtentCommands(c, leases, staging, commits))
+                  .apply(client, m);
+        };
+    ChangeLog.record(c, client, command, reply, names.changed());
+    return reply;
   }
 
   private static Message own(Changes c, LogCommand command) {

@@ -41,6 +41,7 @@ import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixReply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -325,6 +326,8 @@ public final class Queries {
               outcomes,
               new MasterReply.Opened(
                   next.attr(), next.epoch(), writing(next.chunks(), view, tokens)));
+      case PosixReply.SmallFilesCommitted s ->
+          new PosixReply.SmallFilesCommitted(s.outcomes(), writing(s.next(), view, tokens));
       case Committed c -> new Committed(c.attr(), c.usage(), writing(c.next(), view, tokens));
       default -> reply;
     };

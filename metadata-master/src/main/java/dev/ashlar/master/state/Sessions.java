@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.content.Contents;
 import dev.ashlar.master.state.content.Leases;
+import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys;
@@ -131,7 +132,9 @@ final class Sessions {
     Contents contents = new Contents(c, new Leases(c));
     for (long epoch : epochs) {
       LeaseOwner owner = c.leaseOwner(epoch);
-      if (owner != null) {
+      if (owner != null && ClientLeases.isClientLease(owner)) {
+        ClientLeases.close(c, epoch, owner.client());
+      } else if (owner != null) {
         contents.letGo(owner.inode());
       }
     }

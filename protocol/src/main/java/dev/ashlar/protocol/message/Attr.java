@@ -4,7 +4,8 @@ package dev.ashlar.protocol.message;
  * The attributes of an inode. Times are ns since 1970.
  *
  * @param inode id, never used twice; 1 is the root directory
- * @param mode permission bits (the low 12 of st_mode)
+ * @param mode permission bits (the low 12 of st_mode); for special files see {@link
+ *     dev.ashlar.protocol.NodeType}
  * @param links names that lead here; of a directory 2 + its subdirectories; 0 while staged or when
  *     unlinked
  * @param size committed bytes; of a directory its entries; of a symbolic link the bytes of its

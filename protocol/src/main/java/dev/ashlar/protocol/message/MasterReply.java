@@ -116,6 +116,9 @@ public sealed interface MasterReply extends Message {
   /** Answers about scrubbing. */
   sealed interface Scrub extends MasterReply permits ScrubReply {}
 
+  /** Replies about shared files, locks and changes. */
+  sealed interface Posix extends MasterReply permits PosixReply {}
+
   /**
    * @param incarnation random number of the answering master's directory
    * @param formed whether that directory belongs to a cluster already

@@ -138,6 +138,9 @@ public sealed interface MasterRequest extends Message {
   /** Requests about scrubbing. */
   sealed interface Scrub extends MasterRequest permits ScrubRequest {}
 
+  /** Long polls and stale reads. */
+  sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
+
   /**
    * Administration of the masters: {@code snapshot}, {@code transfer PEER}, {@code add-master PEER
    * RAFT-ADDRESS CLIENT-ADDRESS}, {@code remove-master PEER}, {@code replace-master OLD NEW

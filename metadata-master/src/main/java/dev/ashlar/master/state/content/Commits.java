@@ -80,7 +80,7 @@ public final class Commits {
                 + ": has a name already; a commit names only staged files");
       }
       contents.linkable(link.parent(), link.name(), link.replace());
-    } else if (release && !named) {
+    } else if (release && !named && !Holds.isHeld(c, file.attr().inode())) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A staged file is deleted when its lease ends: give it a name in the commit that releases it");

@@ -82,8 +82,13 @@ public final class Contents {
   /** Ends the lease; a file that never got a name goes with it. */
   public void letGo(long inode) {
     leases.end(inode);
+    deleteIfUnused(inode);
+  }
+
+  /** Deletes a file that has neither a name nor a hold. */
+  void deleteIfUnused(long inode) {
     InodeRow row = c.inode(inode);
-    if (row != null && row.attr().links() == 0) {
+    if (row != null && row.attr().links() == 0 && !Holds.isHeld(c, inode)) {
       deleteInode(row);
     }
   }

@@ -19,8 +19,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
@@ -35,6 +37,8 @@ import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -133,6 +137,42 @@ public final class ExtentCommands {
       }
     }
     editor.punch(size, file.size());
+  }
+
+  /** Replaces the content of small files with ranges of one new pack. */
+  public MasterReply commitSmallFiles(long client, PosixCommand.CommitSmallFiles m) {
+    leases.require(m.inode(), m.epoch(), client);
+    requireCount(m.files().size(), Command.CommitPack.MAX_FILES, "files in one pack");
+    Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), List.of(m.chunk()));
+    m.files()
+        .forEach(file -> requireInside(chunks, m.chunk().index(), file.offset(), file.length()));
+    List<ChunkPlace> next = stage(m.inode(), m.epoch(), m.next());
+    c.accept();
+    ChunkRow chunk = Objects.requireNonNull(chunks.get(m.chunk().index()));
+    long pack = c.nextInode();
+    c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
+    List<MasterReply.PackedOutcome> outcomes = new ArrayList<>();
+    for (PosixCommand.SmallContent file : m.files()) {
+
+      try {
+        outcomes.add(new MasterReply.PackedOutcome(replaceContent(client, file, chunk), null));
+      } catch (Refusal refusal) {
+        outcomes.add(new MasterReply.PackedOutcome(null, refusal.reply()));
+      }
+    }
+    return new PosixReply.SmallFilesCommitted(outcomes, next);
+  }
+
+  /** Refuses before it changes anything, because the other files of the command go ahead. */
+  private Attr replaceContent(long client, PosixCommand.SmallContent m, ChunkRow chunk) {
+    leases.require(m.inode(), m.epoch(), client);
+    InodeRow file = Inodes.file(c, m.inode());
+    commits.checkName(file, Command.Link.NONE, m.release());
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    editor.punch(0, file.attr().size());
+    editor.write(ExtentRow.of(0, m.length(), chunk, m.offset()));
+    c.putAttr(file, Inodes.content(file.attr(), m.length(), m.modifiedNs(), c.nowNs()));
+    return commits.finish(m.inode(), Command.Link.NONE, m.release());
   }
 
   private PendingEdits takeParts(CommitExtents m) {
@@ -245,7 +285,7 @@ public final class ExtentCommands {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();
     String policy = Inodes.policy(m.policy()).toString();
-    if (policy.equals(old.policy())) {
+    if (policy.equals(old.policy()) || NodeType.of(old).isSpecial()) {
       return new MasterReply.AttrReply(old);
     }
     if (c.lease(m.inode()) != null) {

@@ -76,6 +76,7 @@ public final class Leases {
     dropStaged(inode, 0);
     dropPendingEdits(inode);
     c.delete(Table.WRITER_POLICIES.key(inode));
+    new Holds(c).leaseEnded(inode);
   }
 
   void dropPendingEdits(long inode) {

@@ -101,7 +101,7 @@ public final class Writers {
   }
 
   public MasterReply acquire(long client, long inode) {
-    Inodes.file(c, inode);
+    Inodes.writableFile(c, inode);
     leases.requireFree(inode);
     return opened(inode, client, List.of());
   }
@@ -129,7 +129,7 @@ public final class Writers {
     if (m.epoch() != 0) {
       leases.require(m.inode(), m.epoch(), client);
     }
-    InodeRow file = Inodes.file(c, m.inode());
+    InodeRow file = Inodes.writableFile(c, m.inode());
     Contents.validSize(m.size(), Inodes.policy(file.attr().policy()));
     if (m.epoch() == 0) {
       leases.requireFree(m.inode());

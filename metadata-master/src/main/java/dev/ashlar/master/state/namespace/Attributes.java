@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.SetAttr;
@@ -44,7 +45,9 @@ public final class Attributes {
         new Attr(
             a.inode(),
             a.type(),
-            (s.mask() & SetAttr.MODE) != 0 ? s.mode() & 07777 : a.mode(),
+            (s.mask() & SetAttr.MODE) != 0
+                ? (a.mode() & NodeType.MASK) | (s.mode() & 07777)
+                : a.mode(),
             (s.mask() & SetAttr.UID) != 0 ? s.uid() : a.uid(),
             (s.mask() & SetAttr.GID) != 0 ? s.gid() : a.gid(),
             a.links(),

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.namespace;
 
 import dev.ashlar.master.state.content.Contents;
+import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -9,6 +10,9 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.PosixReply.ChangeKind;
+import dev.ashlar.protocol.message.PosixReply.EntryChange;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -20,10 +24,21 @@ import java.util.List;
 public final class Names {
   private final Changes c;
   private final Contents contents;
+  private final List<EntryChange> changed = new ArrayList<>();
 
   public Names(Changes c, Contents contents) {
     this.c = c;
     this.contents = contents;
+  }
+
+  /** The changes made through this object, in order. */
+  public List<EntryChange> changed() {
+    return changed;
+  }
+
+  private void note(ChangeKind kind, long parent, String name, EntryRow entry) {
+    changed.add(
+        new EntryChange(kind, entry.inode(), parent, name, entry.type() == FileType.DIRECTORY));
   }
 
   /** Gives an inode one more name. */
@@ -37,11 +52,16 @@ public final class Names {
       c.countNames(1, 0);
     }
     attach(row, attr, parent, name);
+    changed.add(new EntryChange(ChangeKind.CREATED, inode, parent, name, directory));
     touch(parent, 1, directory ? 1 : 0);
   }
 
-  /** Takes a name off; a file without names is gone, a directory (which must be empty) too. */
+  /**
+   * Takes a name off; a file without names and holds is gone, a directory (which must be empty)
+   * too.
+   */
   public void remove(long parent, String name, EntryRow entry) {
+    note(ChangeKind.DELETED, parent, name, entry);
     c.delete(Table.ENTRIES.key(parent, name));
     boolean directory = entry.type() == FileType.DIRECTORY;
     touch(parent, -1, directory ? -1 : 0);
@@ -54,7 +74,11 @@ public final class Names {
     int links = row.attr().links() - 1;
     if (links == 0) {
       c.countNames(-1, 0);
-      contents.deleteInode(row);
+      if (Holds.isHeld(c, entry.inode())) {
+        new Holds(c).keepUnlinked(row);
+      } else {
+        contents.deleteInode(row);
+      }
     } else {
       detach(row, Inodes.links(row.attr(), links, c.nowNs()), parent, name);
     }
@@ -68,6 +92,8 @@ public final class Names {
     c.put(Table.ENTRIES.key(newParent, newName), entry);
     touch(newParent, 1, directory ? 1 : 0);
     retitle(entry.inode(), parent, name, newParent, newName);
+    note(ChangeKind.MOVED_FROM, parent, name, entry);
+    note(ChangeKind.MOVED_TO, newParent, newName, entry);
   }
 
   /** Swaps what two names stand for. */
@@ -81,6 +107,10 @@ public final class Names {
     if (a.inode() != b.inode()) {
       retitle(a.inode(), parentA, nameA, parentB, nameB);
       retitle(b.inode(), parentB, nameB, parentA, nameA);
+      note(ChangeKind.MOVED_FROM, parentA, nameA, a);
+      note(ChangeKind.MOVED_FROM, parentB, nameB, b);
+      note(ChangeKind.MOVED_TO, parentB, nameB, a);
+      note(ChangeKind.MOVED_TO, parentA, nameA, b);
     }
   }
 

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -52,6 +53,16 @@ public final class Inodes {
           throw new Refusal(
               ErrorCode.INVALID,
               path(t, inode) + ": is a pack of small files and cannot be changed directly");
+    }
+    return row;
+  }
+
+  /** Like {@link #file}, but refuses special files, which only read as empty ones. */
+  public static InodeRow writableFile(Tables t, long inode) {
+    InodeRow row = file(t, inode);
+    if (NodeType.of(row.attr()).isSpecial()) {
+      throw new Refusal(
+          ErrorCode.INVALID, path(t, inode) + ": is a special file, which has no content");
     }
     return row;
   }
@@ -133,7 +144,7 @@ public final class Inodes {
         return "inode " + inode;
       }
       if (row.parent() == 0) {
-        return "(staged)";
+        return t.keys(Table.HOLDS.key(i), 1).isEmpty() ? "(staged)" : "(unlinked, still open)";
       }
       names.push(row.name());
       if (names.size() > SHOWN_NAMES) {

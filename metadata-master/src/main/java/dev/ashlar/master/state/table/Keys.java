@@ -76,6 +76,20 @@ public final class Keys {
     PACK_NUMBERS(48),
     /** (inode) of files whose policy changed under a lease, to the policy the writer knows. */
     WRITER_POLICIES(49),
+    /** (inode, client lease, hold) of files that stay when they are unlinked. */
+    HOLDS(90),
+    /** (client lease, hold) of the same, to the inode. */
+    CLIENT_HOLDS(91),
+    /** (client lease, hold) of write leases that another hold waits for. */
+    RECALLS(92),
+    /** (inode, 1 for flock or else 0, client lease, owner), to the locked ranges. */
+    LOCKS(93),
+    /** (client lease, inode, 1 or 0, owner) of the same. */
+    CLIENT_LOCKS(94),
+    /** The bounds of the change log, and the number of client leases. */
+    CHANGE_LOG_HEAD(95),
+    /** (position) of recent changes. */
+    CHANGE_LOG(96),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

@@ -1,0 +1,187 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand.Hold;
+import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The holds of clients on open files, and the queue for each file's write lease.
+ *
+ * <pre>
+ * idle --wants the lease--> queued --lease is free, first in the queue--> leased --release--> idle
+ * </pre>
+ *
+ * <p>A lease that ends passes to the next hold in the same command, so its former holder cannot
+ * starve the others. A leased hold is recalled as soon as another one is queued.
+ */
+public final class Holds {
+  /**
+   * @param epoch the write lease of this hold, or 0
+   * @param ticket the position in the queue, or 0
+   */
+  public record HoldRow(Hold hold, long client, long epoch, long ticket) {}
+
+  record HeldFile(long inode) {}
+
+  private final Changes c;
+  private final Leases leases;
+
+  public Holds(Changes c) {
+    this.c = c;
+    this.leases = new Leases(c);
+  }
+
+  public static boolean isHeld(Tables t, long inode) {
+    return !t.keys(Table.HOLDS.key(inode), 1).isEmpty();
+  }
+
+  public static @Nullable HoldRow find(Tables t, long inode, Hold hold) {
+    return t.get(HoldRow.class, key(inode, hold));
+  }
+
+  private static byte[] key(long inode, Hold hold) {
+    return Table.HOLDS.key(inode, hold.clientLease(), hold.id());
+  }
+
+  private static byte[] key(Table table, Hold hold) {
+    return table.key(hold.clientLease(), hold.id());
+  }
+
+  private List<HoldRow> of(long inode) {
+    return c.all(HoldRow.class, Table.HOLDS.key(inode)).stream().map(Found::row).toList();
+  }
+
+  private HoldRow row(long inode, Hold hold) {
+    return Objects.requireNonNull(find(c, inode, hold));
+  }
+
+  private void update(long inode, HoldRow row, long epoch, long ticket) {
+    c.put(key(inode, row.hold), new HoldRow(row.hold, row.client, epoch, ticket));
+  }
+
+  /** See {@link dev.ashlar.protocol.message.PosixCommand.HoldFile}. */
+  public MasterReply.Opened hold(
+      long client, Hold hold, long inode, LeaseWish wish, long retiredEpoch) {
+    Attr file = Inodes.writableFile(c, inode).attr();
+    if (file.links() == 0 && !isHeld(c, inode)) {
+      throw new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": the file has no name yet");
+    }
+    register(client, hold, inode);
+    if (retiredEpoch != 0 && row(inode, hold).epoch == retiredEpoch) {
+      leases.end(inode);
+    }
+    if (wish != LeaseWish.NONE) {
+      requestLease(inode, row(inode, hold), wish);
+    }
+    return new MasterReply.Opened(file, row(inode, hold).epoch, List.of());
+  }
+
+  private void register(long client, Hold hold, long inode) {
+    HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
+    if (known == null) {
+      c.put(key(Table.CLIENT_HOLDS, hold), new HeldFile(inode));
+      c.put(key(inode, hold), new HoldRow(hold, client, 0, 0));
+    } else if (known.inode != inode) {
+      throw new Refusal(ErrorCode.INVALID, "Hold " + hold.id() + " belongs to another file");
+    }
+  }
+
+  private void requestLease(long inode, HoldRow row, LeaseWish wish) {
+    LeaseRow lease = c.lease(inode);
+    if (lease == null) {
+      update(inode, row, leases.open(inode, row.client), 0);
+      return;
+    }
+    HoldRow writer =
+        writer(inode)
+            .orElseThrow(() ->
+                new Refusal(
+                    ErrorCode.CONFLICT,
+                    Inodes.path(c, inode)
+                        + ": is open for exclusive writing by client "
+                        + Long.toHexString(lease.client())
+                        + ": close it there first"));
+    if (wish == LeaseWish.RECALL && row.epoch == 0 && row.ticket == 0) {
+      update(inode, row, 0, c.nextEpoch());
+      recall(writer.hold, writer.epoch);
+    }
+  }
+
+  private Optional<HoldRow> writer(long inode) {
+    return of(inode).stream().filter(row -> row.epoch != 0).findFirst();
+  }
+
+  private void recall(Hold hold, long epoch) {
+    c.put(key(Table.RECALLS, hold), new PosixReply.Recall(hold.id(), epoch));
+  }
+
+  /** Passes a write lease that just ended to the first hold in the queue. */
+  void leaseEnded(long inode) {
+    List<HoldRow> queue = new ArrayList<>();
+    for (HoldRow row : of(inode)) {
+      if (row.epoch != 0) {
+        update(inode, row, 0, 0);
+        c.delete(key(Table.RECALLS, row.hold));
+      } else if (row.ticket != 0) {
+        queue.add(row);
+      }
+    }
+    if (!queue.isEmpty()) {
+      HoldRow next = Collections.min(queue, Comparator.comparingLong(HoldRow::ticket));
+      long epoch = leases.open(inode, next.client);
+      update(inode, next, epoch, 0);
+      if (queue.size() > 1) {
+        recall(next.hold, epoch);
+      }
+    }
+  }
+
+  /**
+   * Keeps a held file that lost its last name. An exclusive writer is fenced, as by any deletion.
+   */
+  public void keepUnlinked(InodeRow file) {
+    c.putInode(new InodeRow(Inodes.links(file.attr(), 0, c.nowNs()), 0, "", ""));
+    if (writer(file.attr().inode()).isEmpty()) {
+      leases.end(file.attr().inode());
+    }
+  }
+
+  /** Ends a hold and its write lease. An unlinked file is deleted with its last hold. */
+  public void drop(Hold hold) {
+    HeldFile held = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
+    if (held == null) {
+      return;
+    }
+    if (row(held.inode, hold).epoch != 0) {
+      leases.end(held.inode);
+    }
+    c.delete(key(held.inode, hold));
+    c.delete(key(Table.CLIENT_HOLDS, hold));
+    new Contents(c, leases).deleteIfUnused(held.inode);
+  }
+
+  public void dropAll(long clientLease) {
+    for (byte[] key : c.keys(Table.CLIENT_HOLDS.key(clientLease), Integer.MAX_VALUE)) {
+      drop(new Hold(clientLease, Keys.number(key, 1)));
+    }
+  }
+}

@@ -1,0 +1,180 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Encoding;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.PosixReply.ChangeKind;
+import dev.ashlar.protocol.message.PosixReply.ChangePage;
+import dev.ashlar.protocol.message.PosixReply.EntryChange;
+import dev.ashlar.protocol.message.PosixReply.LoggedChange;
+import dev.ashlar.protocol.message.PosixRequest.ReadChanges;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The most recent changes to files and directories. The log is replicated, so a failover causes no
+ * gap, and it is written only while a client lease exists. Positions count encoded bytes.
+ */
+public final class ChangeLog {
+  /** Older changes are deleted. */
+  public static final int CAPACITY_BYTES = 8 << 20;
+
+  private static final int PAGE_BYTES = 64 << 10;
+
+  /** A change to a file with hard links is logged under this many of its names. */
+  private static final int MAX_NAMES = 64;
+
+  /** Deeper paths are shortened, and reported to every recursive reader. */
+  private static final int MAX_DEPTH = 512;
+
+  /**
+   * @param first the position since which the log has been written without a pause
+   */
+  record Head(int readers, long first, long next) {}
+
+  /**
+   * @param ancestors the directories above the entry, nearest first
+   */
+  record Row(LoggedChange change, long client, long[] ancestors) {
+    boolean matches(ReadChanges m) {
+      return client != m.exceptClient()
+          && (change.entry().inode() == m.inode()
+              || change.entry().parent() == m.inode()
+              || (m.recursive()
+                  && (ancestors.length == MAX_DEPTH
+                      || Arrays.stream(ancestors).anyMatch(a -> a == m.inode()))));
+    }
+  }
+
+  private ChangeLog() {}
+
+  private static Head head(Tables t) {
+    return Objects.requireNonNullElse(
+        t.get(Head.class, Table.CHANGE_LOG_HEAD.key()), new Head(0, 0, 0));
+  }
+
+  static void countReaders(Changes c, int added) {
+    Head head = head(c);
+    // After a pause, skipping a position makes every earlier one report a gap.
+    c.put(
+        Table.CHANGE_LOG_HEAD.key(),
+        head.readers == 0
+            ? new Head(added, head.next + 1, head.next + 1)
+            : new Head(head.readers + added, head.first, head.next));
+  }
+
+  /** Logs a successful command, which changed the directory entries in {@code names}. */
+  public static void record(
+      Changes c, long client, Command command, Message reply, List<EntryChange> names) {
+    Head head = head(c);
+    if (head.readers == 0) {
+      return;
+    }
+    long next = head.next;
+    for (EntryChange change : names.isEmpty() ? inodeChanges(c, command, reply) : names) {
+      byte[] row = RecordCodec.encode(locate(c, client, change));
+      c.put(Table.CHANGE_LOG.key(next), row);
+      next += row.length;
+    }
+    if (next != head.next) {
+      c.put(Table.CHANGE_LOG_HEAD.key(), new Head(head.readers, head.first, next));
+    }
+    if (next > CAPACITY_BYTES && next / PAGE_BYTES != head.next / PAGE_BYTES) {
+      List<byte[]> old = new ArrayList<>();
+      c.visitKeys(Table.CHANGE_LOG.key(), Table.CHANGE_LOG.key(next - CAPACITY_BYTES), old::add);
+      old.forEach(c::delete);
+    }
+  }
+
+  private static List<EntryChange> inodeChanges(Tables t, Command command, Message reply) {
+    if (reply instanceof PosixReply.SmallFilesCommitted small) {
+      return small.outcomes().stream()
+          .map(MasterReply.PackedOutcome::attr)
+          .filter(Objects::nonNull)
+          .flatMap(file -> perName(t, ChangeKind.MODIFIED, file.inode()).stream())
+          .toList();
+    }
+    return switch (command) {
+      case Command.Commit m -> perName(t, ChangeKind.MODIFIED, m.inode());
+      case Command.Truncate m -> perName(t, ChangeKind.MODIFIED, m.inode());
+      case ExtentCommand.CommitExtents m -> perName(t, ChangeKind.MODIFIED, m.inode());
+      case ExtentCommand.CloneRange m -> perName(t, ChangeKind.MODIFIED, m.inode());
+      case Command.SetAttr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
+      case Command.SetXattr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
+      case Command.RemoveXattr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
+      case ExtentCommand.SetFilePolicy m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
+      default -> List.of();
+    };
+  }
+
+  private static List<EntryChange> perName(Tables t, ChangeKind kind, long inode) {
+    InodeRow row = t.inode(inode);
+    if (row == null || row.attr().links() == 0) {
+      return List.of();
+    }
+    List<EntryChange> changes = new ArrayList<>();
+    changes.add(new EntryChange(kind, inode, row.parent(), row.name(), row.attr().isDirectory()));
+    if (row.attr().links() > 1) {
+      for (byte[] key : t.keys(Table.LINKS.key(inode), MAX_NAMES - 1)) {
+        changes.add(new EntryChange(kind, inode, Keys.number(key, 1), Keys.name(key, 2), false));
+      }
+    }
+    return changes;
+  }
+
+  private static Row locate(Changes c, long client, EntryChange change) {
+    List<Long> ancestors = new ArrayList<>();
+    List<String> names = new ArrayList<>(List.of(change.name()));
+    long directory = change.parent();
+    while (directory != 0 && ancestors.size() < MAX_DEPTH) {
+      ancestors.add(directory);
+      InodeRow row = Inodes.existing(c, directory);
+      directory = row.parent();
+      if (directory != 0) {
+        names.add(row.name());
+      }
+    }
+    String path = (directory == 0 ? "/" : ".../") + String.join("/", names.reversed());
+    return new Row(
+        new LoggedChange(change, path, c.nowNs()),
+        client,
+        ancestors.stream().mapToLong(Long::longValue).toArray());
+  }
+
+  static ChangePage read(Tables t, ReadChanges m) {
+    Head head = head(t);
+    if (m.position() == ReadChanges.NOW || m.position() == head.next) {
+      return new ChangePage(List.of(), head.next, false, false);
+    }
+    byte[] start = Table.CHANGE_LOG.key(m.position());
+    if (m.position() < head.first || t.bytes(start) == null) {
+      return new ChangePage(List.of(), head.next, true, false);
+    }
+    List<LoggedChange> changes = new ArrayList<>();
+    long[] next = {m.position()};
+    t.scan(
+        Table.CHANGE_LOG.key(),
+        start,
+        (_, value) -> {
+          Row row = Encoding.decode(Row.class, value);
+          if (row.matches(m)) {
+            changes.add(row.change);
+          }
+          next[0] += value.length;
+          return next[0] - m.position() < PAGE_BYTES;
+        });
+    return new ChangePage(changes, next[0], false, next[0] < head.next);
+  }
+}

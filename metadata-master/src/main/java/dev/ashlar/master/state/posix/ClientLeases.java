@@ -1,0 +1,49 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.LeaseOwner;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+
+/** Leases on no file. They prove that a client is alive, and own its holds and locks. */
+public final class ClientLeases {
+  private static final long NO_INODE = 0;
+
+  private ClientLeases() {}
+
+  public static boolean isClientLease(LeaseOwner lease) {
+    return lease.inode() == NO_INODE;
+  }
+
+  static long open(Changes c, long client) {
+    long epoch = c.nextEpoch();
+    c.put(Table.LEASE_EPOCHS.key(epoch), new LeaseOwner(NO_INODE, client));
+    c.put(Table.CLIENT_LEASES.key(client, epoch), new byte[0]);
+    ChangeLog.countReaders(c, 1);
+    return epoch;
+  }
+
+  static void require(Tables t, long epoch, long client) {
+    if (!new LeaseOwner(NO_INODE, client).equals(t.leaseOwner(epoch))) {
+      throw ended(epoch);
+    }
+  }
+
+  static Refusal ended(long epoch) {
+    return new Refusal(
+        ErrorCode.LEASE_LOST,
+        "Client lease " + epoch + " has ended, and with it the client's locks");
+  }
+
+  /** Ends a client lease that is open. */
+  public static void close(Changes c, long epoch, long client) {
+    new Holds(c).dropAll(epoch);
+    LockTable.dropAll(c, epoch);
+    c.delete(Table.LEASE_EPOCHS.key(epoch));
+    c.delete(Table.CLIENT_LEASES.key(client, epoch));
+    ChangeLog.countReaders(c, -1);
+  }
+}

@@ -1,0 +1,115 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixCommand.LockKey;
+import dev.ashlar.protocol.message.PosixCommand.LockRange;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Advisory locks: one row per owner and inode. Locks outlive the deletion of their inode. */
+final class LockTable {
+  record LockRow(int pid, String host, List<LockRange> ranges) {}
+
+  private LockTable() {}
+
+  static MasterReply set(Changes c, long client, PosixCommand.SetLocks m) {
+    PosixReply.Blocked blocked = conflict(c, m.clientLease(), m.key(), m.ranges());
+    if (blocked != null) {
+      return blocked;
+    }
+    if (m.ranges().isEmpty()) {
+      remove(c, m.clientLease(), m.key());
+    } else {
+      String host = Objects.requireNonNull(c.session(client)).host();
+      c.put(rowKey(m.clientLease(), m.key()), new LockRow(m.pid(), host, m.ranges()));
+      c.put(indexKey(m.clientLease(), m.key()), m.key());
+    }
+    InodeRow file = c.inode(m.key().inode());
+    return new PosixReply.Granted(c.nextEpoch(), file == null ? null : file.attr());
+  }
+
+  /** A lock of another owner that conflicts with any of the ranges. */
+  static PosixReply.@Nullable Blocked conflict(
+      Tables t, long clientLease, LockKey key, List<LockRange> wanted) {
+    validate(wanted);
+    byte[] own = rowKey(clientLease, key);
+    for (Found<LockRow> other : t.all(LockRow.class, Table.LOCKS.key(key.inode(), kind(key)))) {
+      LockRange range =
+          Arrays.equals(other.key(), own) ? null : firstConflict(other.row().ranges, wanted);
+      if (range != null) {
+        return new PosixReply.Blocked(
+            range, Keys.number(other.key(), 2), other.row().pid, other.row().host);
+      }
+    }
+    return null;
+  }
+
+  private static @Nullable LockRange firstConflict(List<LockRange> held, List<LockRange> wanted) {
+    int h = 0;
+    int w = 0;
+    while (h < held.size() && w < wanted.size()) {
+      LockRange theirs = held.get(h);
+      LockRange ours = wanted.get(w);
+      if (theirs.overlaps(ours) && (theirs.exclusive() || ours.exclusive())) {
+        return theirs;
+      }
+      if (theirs.end() <= ours.end()) {
+        h++;
+      } else {
+        w++;
+      }
+    }
+    return null;
+  }
+
+  private static void validate(List<LockRange> ranges) {
+    if (ranges.size() > PosixCommand.MAX_LOCK_RANGES) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "One owner can lock at most "
+              + PosixCommand.MAX_LOCK_RANGES
+              + " separate ranges of a file");
+    }
+    long end = 0;
+    for (LockRange range : ranges) {
+      if (range.start() < end || range.end() <= range.start()) {
+        throw new Refusal(ErrorCode.INVALID, "Lock ranges must be sorted, disjoint and not empty");
+      }
+      end = range.end();
+    }
+  }
+
+  static void dropAll(Changes c, long clientLease) {
+    c.all(LockKey.class, Table.CLIENT_LOCKS.key(clientLease))
+        .forEach(found -> remove(c, clientLease, found.row()));
+  }
+
+  private static void remove(Changes c, long clientLease, LockKey key) {
+    c.delete(rowKey(clientLease, key));
+    c.delete(indexKey(clientLease, key));
+  }
+
+  private static byte[] rowKey(long clientLease, LockKey key) {
+    return Table.LOCKS.key(key.inode(), kind(key), clientLease, key.owner());
+  }
+
+  private static byte[] indexKey(long clientLease, LockKey key) {
+    return Table.CLIENT_LOCKS.key(clientLease, key.inode(), kind(key), key.owner());
+  }
+
+  private static long kind(LockKey key) {
+    return key.flock() ? 1 : 0;
+  }
+}

@@ -1,0 +1,102 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.content.ExtentCommands;
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.content.Writers;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+
+/** Applies {@link PosixCommand}s. */
+public final class PosixCommands {
+  private static final long MAX_RDEV = 0xffff_ffffL;
+
+  private final Changes c;
+  private final Writers writers;
+  private final ExtentCommands extents;
+  private final Holds holds;
+
+  public PosixCommands(Changes c, Writers writers, ExtentCommands extents) {
+    this.c = c;
+    this.writers = writers;
+    this.extents = extents;
+    this.holds = new Holds(c);
+  }
+
+  public MasterReply apply(long client, PosixCommand command) {
+    c.requireLevel(FeatureLevel.EXTENTS, "Sharing, locking or watching files");
+    return switch (command) {
+      case PosixCommand.OpenClientLease _ ->
+          new PosixReply.Granted(ClientLeases.open(c, client), null);
+      case PosixCommand.CloseClientLease m -> {
+        ClientLeases.require(c, m.clientLease(), client);
+        ClientLeases.close(c, m.clientLease(), client);
+        yield new MasterReply.Done();
+      }
+      case PosixCommand.MakeSpecial m -> makeSpecial(m);
+      case PosixCommand.CreateHeld m -> {
+        dropHolds(client, m.hold().clientLease(), m.dropped());
+        long inode = writers.mknod(m.file()).attr().inode();
+        yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
+      }
+      case PosixCommand.HoldFile m -> {
+        dropHolds(client, m.hold().clientLease(), m.dropped());
+        yield holds.hold(client, m.hold(), m.inode(), m.wish(), m.retiredEpoch());
+      }
+      case PosixCommand.DropHolds m -> {
+        dropHolds(client, m.clientLease(), m.ids());
+        yield new MasterReply.Done();
+      }
+      case PosixCommand.SetLocks m -> {
+        ClientLeases.require(c, m.clientLease(), client);
+        yield LockTable.set(c, client, m);
+      }
+      case PosixCommand.CommitSmallFiles m -> extents.commitSmallFiles(client, m);
+    };
+  }
+
+  /** Also checks the client lease. */
+  private void dropHolds(long client, long clientLease, long[] ids) {
+    ClientLeases.require(c, clientLease, client);
+    for (long id : ids) {
+      holds.drop(new PosixCommand.Hold(clientLease, id));
+    }
+  }
+
+  private MasterReply makeSpecial(PosixCommand.MakeSpecial m) {
+    NodeType type = NodeType.ofMode(m.node().mode());
+    if (!type.isSpecial()) {
+      throw new Refusal(
+          ErrorCode.INVALID, "A special file must be a FIFO, a socket or a device, not a " + type);
+    }
+    long rdev = type.isDevice() ? m.rdev() : 0;
+    if (rdev < 0 || rdev > MAX_RDEV) {
+      throw new Refusal(
+          ErrorCode.INVALID, "A device number must be 0 to " + MAX_RDEV + ", not " + rdev);
+    }
+    Attr a = writers.mknod(m.node()).attr();
+    Attr special =
+        new Attr(
+            a.inode(),
+            a.type(),
+            type.modeBits() | a.mode(),
+            a.uid(),
+            a.gid(),
+            a.links(),
+            0,
+            rdev,
+            a.accessedNs(),
+            a.modifiedNs(),
+            a.changedNs(),
+            a.policy());
+    c.putAttr(Inodes.existing(c, a.inode()), special);
+    return new MasterReply.AttrReply(special);
+  }
+}

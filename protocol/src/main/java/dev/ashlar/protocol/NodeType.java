@@ -1,0 +1,68 @@
+package dev.ashlar.protocol;
+
+import dev.ashlar.protocol.message.Attr;
+
+/**
+ * The POSIX type of an inode. Level-1 clients cannot decode further {@link FileType}s, so a special
+ * file travels as an empty {@link FileType#FILE} whose mode includes the S_IFMT bits and whose
+ * version is its device number.
+ */
+public enum NodeType {
+  FILE(0100000),
+  DIRECTORY(0040000),
+  SYMLINK(0120000),
+  FIFO(0010000),
+  SOCKET(0140000),
+  CHARACTER_DEVICE(0020000),
+  BLOCK_DEVICE(0060000);
+
+  /** S_IFMT. */
+  public static final int MASK = 0170000;
+
+  private final int modeBits;
+
+  NodeType(int modeBits) {
+    this.modeBits = modeBits;
+  }
+
+  /** The S_IFMT bits of this type. */
+  public int modeBits() {
+    return modeBits;
+  }
+
+  public boolean isSpecial() {
+    return this != FILE && this != DIRECTORY && this != SYMLINK;
+  }
+
+  public boolean isDevice() {
+    return this == CHARACTER_DEVICE || this == BLOCK_DEVICE;
+  }
+
+  public static NodeType of(Attr attr) {
+    return switch (attr.type()) {
+      case DIRECTORY -> DIRECTORY;
+      case SYMLINK -> SYMLINK;
+      case FILE, PACK -> ofMode(attr.mode());
+    };
+  }
+
+  /** The type in an st_mode; {@link #FILE} if it names none. */
+  public static NodeType ofMode(int mode) {
+    for (NodeType type : values()) {
+      if (type.modeBits == (mode & MASK)) {
+        return type;
+      }
+    }
+    return FILE;
+  }
+
+  /** The complete st_mode: type and permissions. */
+  public static int statMode(Attr attr) {
+    return of(attr).modeBits | attr.mode();
+  }
+
+  /** The device number of a device file, otherwise 0. */
+  public static long rdev(Attr attr) {
+    return of(attr).isDevice() ? attr.version() : 0;
+  }
+}

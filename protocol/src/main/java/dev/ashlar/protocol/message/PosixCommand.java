@@ -1,0 +1,102 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+
+/**
+ * Commands for clients that share files with POSIX semantics. All need feature level 2.
+ *
+ * <p>Holds and locks belong to a <em>client lease</em>, which is renewed and expires like the lease
+ * on a file. A command that names an ended client lease fails with LEASE_LOST.
+ */
+public sealed interface PosixCommand extends Command.Extension {
+  /** Most separate ranges that one owner can lock in one file. */
+  int MAX_LOCK_RANGES = 4_096;
+
+  /**
+   * Keeps a file after its last name is removed. A write lease taken through a hold can be
+   * recalled, and ends with it. The client chooses the id and never reuses it.
+   */
+  record Hold(long clientLease, long id) {}
+
+  /** The order is the wire format: append only. */
+  enum LeaseWish {
+    NONE,
+    /** Takes the write lease if nobody has it. */
+    IF_FREE,
+    /** Otherwise recalls it and joins the queue; see {@link PosixRequest.AwaitLease}. */
+    RECALL
+  }
+
+  /** One owner's locks on one inode. Locks with and without {@code flock} are independent. */
+  record LockKey(long inode, boolean flock, long owner) {}
+
+  /** The bytes from {@code start} up to, but not including, {@code end}. */
+  record LockRange(long start, long end, boolean exclusive) {
+    public boolean overlaps(LockRange other) {
+      return start < other.end && other.start < end;
+    }
+  }
+
+  /** The complete new content of a leased file: a range of the shared chunk. */
+  record SmallContent(
+      long inode, long epoch, long offset, long length, long modifiedNs, boolean release) {}
+
+  /** Answered by {@link PosixReply.Granted}, whose token is the epoch of the client lease. */
+  @Tag(1600)
+  record OpenClientLease() implements PosixCommand {}
+
+  /** Ends a client lease with its holds and locks. Answered by {@link MasterReply.Done}. */
+  @Tag(1601)
+  record CloseClientLease(long clientLease) implements PosixCommand {}
+
+  /** Creates the special file whose S_IFMT bits are in the mode. Answered by AttrReply. */
+  @Tag(1602)
+  record MakeSpecial(Command.Mknod node, long rdev) implements PosixCommand {}
+
+  /**
+   * Drops the holds in {@code dropped}, then creates, holds and leases a file. Answered by {@link
+   * MasterReply.Opened}.
+   */
+  @Tag(1603)
+  record CreateHeld(Hold hold, Command.Mknod file, long[] dropped) implements PosixCommand {}
+
+  /**
+   * Drops the holds in {@code dropped}, then holds a file. May be repeated for the same hold.
+   * CONFLICT if the lease is wanted and cannot be recalled. Answered by {@link MasterReply.Opened},
+   * with epoch 0 if the hold has no lease.
+   *
+   * @param retiredEpoch a lease of this hold that the client no longer uses; it ends first
+   */
+  @Tag(1604)
+  record HoldFile(Hold hold, long inode, LeaseWish wish, long retiredEpoch, long[] dropped)
+      implements PosixCommand {}
+
+  /** Unknown ids are ignored. Answered by {@link MasterReply.Done}. */
+  @Tag(1605)
+  record DropHolds(long clientLease, long[] ids) implements PosixCommand {}
+
+  /**
+   * Replaces an owner's locks with sorted, disjoint ranges. Answered by {@link PosixReply.Granted},
+   * or by {@link PosixReply.Blocked} without any change.
+   */
+  @Tag(1606)
+  record SetLocks(long clientLease, LockKey key, int pid, List<LockRange> ranges)
+      implements PosixCommand {}
+
+  /**
+   * Publishes small files that share a chunk, which is staged under the lease on {@code inode}.
+   * Each file succeeds or fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
+   */
+  @Tag(1607)
+  record CommitSmallFiles(
+      long inode,
+      long epoch,
+      CommittedChunk chunk,
+      List<SmallContent> files,
+      ExtentCommand.Allocation next)
+      implements PosixCommand {
+    public CommitSmallFiles withNext(ExtentCommand.Allocation allocation) {
+      return new CommitSmallFiles(inode, epoch, chunk, files, allocation);
+    }
+  }
+}

@@ -1,0 +1,41 @@
+package dev.ashlar.protocol.message;
+
+/** Long polls: the leader answers when there is news, or else after {@link #waitMs}. */
+public sealed interface PosixRequest extends MasterRequest.Posix {
+  int waitMs();
+
+  /**
+   * Waits for recalls of leases other than {@code known}. Answered by {@link PosixReply.Recalls}.
+   */
+  @Tag(1610)
+  record AwaitRecalls(long clientLease, long[] known, int waitMs) implements PosixRequest {}
+
+  /**
+   * Waits until a hold has left the queue for the write lease. Answered by {@link
+   * MasterReply.Opened}, with epoch 0 if it has no lease.
+   */
+  @Tag(1611)
+  record AwaitLease(PosixCommand.Hold hold, long inode, int waitMs) implements PosixRequest {}
+
+  /** Waits until no other owner blocks a range. Answered by Done or {@link PosixReply.Blocked}. */
+  @Tag(1612)
+  record TestLock(
+      long clientLease, PosixCommand.LockKey key, PosixCommand.LockRange range, int waitMs)
+      implements PosixRequest {}
+
+  /**
+   * Waits for changes of an inode and its entries. Answered by {@link PosixReply.ChangePage}.
+   *
+   * @param exceptClient a session whose changes are left out, or 0
+   */
+  @Tag(1613)
+  record ReadChanges(long position, long inode, boolean recursive, long exceptClient, int waitMs)
+      implements PosixRequest {
+    /** The position of the next change. */
+    public static final long NOW = -1;
+
+    public ReadChanges from(long next) {
+      return new ReadChanges(next, inode, recursive, exceptClient, waitMs);
+    }
+  }
+}
