@@ -72,7 +72,7 @@ public final class Lease implements AutoCloseable {
     check();
   }
 
-  /** Stops renewing, because a commit released the lease. */
+  /** Stops renewing, because a commit or another command releases the lease. */
   public void releasedByCommit() {
     held.set(false);
     services.keepAlive().dropLease(epoch);

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -97,16 +98,34 @@ public final class MasterClient implements AutoCloseable {
    */
   public <T extends MasterReply> T submit(Command command, Class<T> expected)
       throws AshlarException {
+    return submit(command, expected, deadline);
+  }
+
+  /**
+   * Like {@link #submit}, but retries until the outcome is known, the session has expired or this
+   * client is closed. For background threads, whose callers have their own deadline.
+   */
+  public <T extends MasterReply> T submitUntilDecided(Command command, Class<T> expected)
+      throws AshlarException {
+    return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE));
+  }
+
+  public boolean isClosed() {
+    return closed;
+  }
+
+  private <T extends MasterReply> T submit(Command command, Class<T> expected, Duration limit)
+      throws AshlarException {
     Session current = session();
     try {
-      return submit(current, command, expected, new Attempts(deadline));
+      return submit(current, command, expected, new Attempts(limit));
     } catch (SessionGone e) {
       if (!e.nothingHappened) {
         throw e.error;
       }
     }
     try {
-      return submit(session(), command, expected, new Attempts(deadline));
+      return submit(session(), command, expected, new Attempts(limit));
     } catch (SessionGone e) {
       throw e.error;
     }
@@ -139,7 +158,11 @@ public final class MasterClient implements AutoCloseable {
     CompletableFuture<Session> mine = new CompletableFuture<>();
     CompletableFuture<Session> others = opening.compareAndExchange(null, mine);
     if (others != null) {
-      return opened(others);
+      try {
+        return opened(others);
+      } catch (CancellationException e) {
+        return session(); // the opener was interrupted, which must not fail other threads
+      }
     }
     Session faster = session; // of somebody who has just ended opening it
     if (faster == null) {
@@ -161,10 +184,13 @@ public final class MasterClient implements AutoCloseable {
       outcome.completeExceptionally(e.error);
       throw e.error;
     } catch (AshlarException | RuntimeException e) {
-      outcome.completeExceptionally(e);
+      if (!Thread.currentThread().isInterrupted()) {
+        outcome.completeExceptionally(e);
+      }
       throw e;
     } finally {
       opening.set(null);
+      outcome.cancel(false); // unless it is complete
     }
   }
 

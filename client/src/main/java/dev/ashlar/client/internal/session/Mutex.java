@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 
@@ -22,11 +23,16 @@ public final class Mutex {
   }
 
   public Held lock() throws AshlarException {
+    return lock(Duration.ofNanos(Long.MAX_VALUE));
+  }
+
+  /** Fails with TIMEOUT if the lock is not free in time. */
+  public Held lock(Duration limit) throws AshlarException {
     CompletableFuture<Boolean> released = new CompletableFuture<>();
     Held held = () -> released.complete(true);
     CompletableFuture<Boolean> previous = tail.getAndSet(released);
     try {
-      Waits.await(world, previous);
+      var _ = Detached.await(world, previous, limit, "Waiting for another operation");
     } catch (Throwable e) {
       var _ = previous.thenRun(held::close);
       throw e;

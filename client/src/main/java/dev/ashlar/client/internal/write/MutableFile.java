@@ -20,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +63,8 @@ public final class MutableFile implements WritableFile {
   private final String name;
   private final Lease lease;
   private final Throttle throttle;
+  private final LongSupplier modifiedClock;
+  private final @Nullable SmallCommits smallCommits;
   private final ChunkAllocator allocator;
   private final PendingChanges pending;
   private final Publisher publisher;
@@ -77,6 +80,23 @@ public final class MutableFile implements WritableFile {
   /** Takes over the lease on a file whose current version is {@code attr}. */
   public MutableFile(
       ClientServices services, String name, Lease lease, Attr attr, Throttle throttle) {
+    this(services, name, lease, attr, throttle, services.world()::wallNs, null);
+  }
+
+  /**
+   * @param modifiedClock supplies the modification time for each commit
+   * @param smallCommits if not null, publishes the file while it is small
+   */
+  public MutableFile(
+      ClientServices services,
+      String name,
+      Lease lease,
+      Attr attr,
+      Throttle throttle,
+      LongSupplier modifiedClock,
+      @Nullable SmallCommits smallCommits) {
+    this.modifiedClock = modifiedClock;
+    this.smallCommits = smallCommits;
     this.services = services;
     this.name = name;
     this.lease = lease;
@@ -104,6 +124,16 @@ public final class MutableFile implements WritableFile {
   @Override
   public long size() {
     return pending.size();
+  }
+
+  /** Whether any change is unpublished, or was when the file was closed. */
+  public boolean isDirty() {
+    return !publisher.isPublished(pending.sequence());
+  }
+
+  /** Whether an earlier failure has left the content unknown. */
+  public boolean isBroken() {
+    return failure != null;
   }
 
   int pendingEdits() {
@@ -344,10 +374,20 @@ public final class MutableFile implements WritableFile {
         try (var _ = writeLock.lock()) {
           snapshot = snapshot();
         }
-        publisher.publish(snapshot, services.world().wallNs(), Command.Link.NONE, false);
+        publish(snapshot, modifiedClock.getAsLong(), Command.Link.NONE, false);
         applyThrottle();
       }
       return attr();
+    }
+  }
+
+  private void publish(
+      PendingChanges.Snapshot snapshot, long modifiedNs, Command.Link link, boolean release)
+      throws AshlarException {
+    if (smallCommits == null
+        || !link.equals(Command.Link.NONE)
+        || !publisher.tryPublishShared(smallCommits, snapshot, modifiedNs, release)) {
+      publisher.publish(snapshot, modifiedNs, link, release);
     }
   }
 
@@ -377,7 +417,7 @@ public final class MutableFile implements WritableFile {
     try (var _ = commitLock.lock();
         var _ = writeLock.lock()) {
       if (needsCommit(pending.sequence())) {
-        publisher.publish(snapshot(), services.world().wallNs(), Command.Link.NONE, false);
+        publish(snapshot(), modifiedClock.getAsLong(), Command.Link.NONE, false);
       }
       if (length > 0) {
         submitClone(
@@ -414,7 +454,7 @@ public final class MutableFile implements WritableFile {
 
   @Override
   public void release() throws AshlarException {
-    var _ = release(services.world().wallNs(), Command.Link.NONE);
+    var _ = release(modifiedClock.getAsLong(), Command.Link.NONE);
   }
 
   /** Publishes all changes, names the file if there is a link, and closes it. */
@@ -424,7 +464,7 @@ public final class MutableFile implements WritableFile {
       if (!closed) {
         try {
           if (needsCommit(pending.sequence()) || !link.equals(Command.Link.NONE)) {
-            publisher.publish(snapshot(), modifiedNs, link, true);
+            publish(snapshot(), modifiedNs, link, true);
             applyThrottle();
           }
           lease.release();
@@ -439,7 +479,7 @@ public final class MutableFile implements WritableFile {
   }
 
   /** Closes everything but the lease. */
-  void discardChanges() {
+  public void discardChanges() {
     publisher.close();
     synchronized (pending) {
       closed = true;

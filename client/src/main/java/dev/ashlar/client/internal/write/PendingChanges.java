@@ -264,13 +264,36 @@ final class PendingChanges {
         .movedTo(change.offset());
   }
 
+  /** A copy of the file if one flush in memory holds all of it, else null. For small files. */
+  synchronized @Nullable ByteBuffer wholeContent(Snapshot snapshot) {
+    if (snapshot.changes().isEmpty()) {
+      return null;
+    }
+    Change first = snapshot.changes().getFirst();
+    Flush flush = first.flush();
+    if (flush == null
+        || !needsUpload(flush)
+        || first.offset() > 0
+        || first.end() < snapshot.size()) {
+      return null;
+    }
+    ByteBuffer content = ByteBuffer.allocate(Math.toIntExact(snapshot.size()));
+    flush.buffer.copyOut(0, snapshot.size(), content, 0);
+    return content;
+  }
+
   /** Forgets the changes that are now part of the committed file. */
-  synchronized void published(Snapshot snapshot) {
+  synchronized void forget(Snapshot snapshot) {
     for (Change change : changes.toList()) {
       if (change.sequence() <= snapshot.sequence()) {
         changes.remove(change.offset(), change.end());
       }
     }
+  }
+
+  /** Ends a snapshot whose staged chunks were committed. */
+  synchronized void published(Snapshot snapshot) {
+    forget(snapshot);
     for (Flush flush : snapshot.flushes()) {
       stagedChunks -= staged(flush).chunks().size();
       flush.staged = null;

@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.ExtentSource;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Codes;
+import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
@@ -19,9 +20,11 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -50,6 +53,8 @@ final class Publisher implements AutoCloseable {
       List<Extent> extents,
       ExtentCommand.CommitExtents command) {}
 
+  private record SharedCommit(PendingChanges.Snapshot snapshot, SmallCommits.Request request) {}
+
   private final ClientServices services;
   private final String name;
   private final Lease lease;
@@ -62,7 +67,8 @@ final class Publisher implements AutoCloseable {
 
   private volatile Attr attr;
   private ExtentReply.Usage usage = new ExtentReply.Usage(0, 0, 0, 0);
-  private long publishedSequence;
+  private volatile long publishedSequence;
+  private volatile @Nullable SharedCommit shared;
   private @Nullable Commit inDoubt;
 
   Publisher(
@@ -157,6 +163,16 @@ final class Publisher implements AutoCloseable {
 
   /** Settles the commit in doubt, if any. Must succeed before the next snapshot is taken. */
   void resolveDoubt() throws AshlarException {
+    SharedCommit earlier = shared;
+    if (earlier != null) {
+      try {
+        await(earlier);
+      } catch (AshlarException e) {
+        if (shared != null) { // otherwise it has failed, and its changes are pending again
+          throw e;
+        }
+      }
+    }
     Commit commit = inDoubt;
     if (commit == null) {
       return;
@@ -212,6 +228,64 @@ final class Publisher implements AutoCloseable {
       if (inDoubt == null) {
         pending.endSnapshot(snapshot);
       }
+    }
+  }
+
+  /**
+   * Like {@link #publish}, in a chunk shared with other files. Returns false, and does nothing,
+   * unless the snapshot rewrites a small file completely.
+   */
+  boolean tryPublishShared(
+      SmallCommits group, PendingChanges.Snapshot snapshot, long modifiedNs, boolean release)
+      throws AshlarException {
+    Policy policy = policy();
+    ByteBuffer content =
+        snapshot.size() <= Math.min(services.config().packBytes(), policy.chunkBytes())
+            ? pending.wholeContent(snapshot)
+            : null;
+    if (content == null) {
+      return false;
+    }
+    SharedCommit commit =
+        new SharedCommit(
+            snapshot,
+            new SmallCommits.Request(
+                lease, policy, content, modifiedNs, release, new CompletableFuture<>()));
+    if (!group.offer(commit.request())) {
+      return false;
+    }
+    shared = commit;
+    await(commit);
+    return true;
+  }
+
+  private void await(SharedCommit commit) throws AshlarException {
+    CompletableFuture<Attr> outcome = commit.request().outcome();
+    try {
+      reload(
+          Detached.await(
+              services.world(), outcome, services.config().masterDeadline(), "Writing " + name));
+    } catch (AshlarException e) {
+      if (outcome.isCompletedExceptionally()) {
+        endShared();
+      }
+      throw e;
+    }
+    usage = new ExtentReply.Usage(attr.size(), 1, 0, 0);
+    leasedVersion.accumulateAndGet(attr.version(), Math::max);
+    pending.forget(commit.snapshot());
+    publishedSequence = commit.snapshot().sequence();
+    endShared();
+    if (commit.request().release()) {
+      lease.releasedByCommit();
+    }
+  }
+
+  private void endShared() {
+    SharedCommit commit = shared;
+    shared = null;
+    if (commit != null) {
+      pending.endSnapshot(commit.snapshot());
     }
   }
 
@@ -342,6 +416,7 @@ final class Publisher implements AutoCloseable {
   @Override
   public void close() {
     allocator.close();
+    endShared();
     cache.reset(Long.MAX_VALUE);
   }
 }

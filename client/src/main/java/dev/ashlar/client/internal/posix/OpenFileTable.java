@@ -1,0 +1,207 @@
+package dev.ashlar.client.internal.posix;
+
+import dev.ashlar.client.internal.session.ClientLease;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Detached;
+import dev.ashlar.client.internal.session.Waits;
+import dev.ashlar.client.internal.write.SmallCommits;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply.Opened;
+import dev.ashlar.protocol.message.PosixCommand;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** The files that this client has open, by inode. Thread-safe. */
+public final class OpenFileTable {
+  private static final int REMEMBERED_FILES = 4_096;
+
+  private record Used(SharedFile file, int users) {}
+
+  private final ClientServices services;
+  private final ClientLease lease;
+  private final HoldRegistry holds;
+  private final SmallCommits smallCommits;
+  private final Map<Long, Used> files = new LinkedHashMap<>();
+
+  /** The final attributes of closed files, for answers that their last commit overtook. */
+  private final LinkedHashMap<Long, Attr> recentlyClosed = new LinkedHashMap<>();
+
+  public OpenFileTable(ClientServices services, ClientLease lease) {
+    this.services = services;
+    this.lease = lease;
+    this.holds = new HoldRegistry(services, lease);
+    this.smallCommits = new SmallCommits(services);
+  }
+
+  private synchronized SharedFile use(long inode) {
+    Used used = files.get(inode);
+    SharedFile file =
+        used == null ? new SharedFile(services, lease, holds, smallCommits, inode) : used.file;
+    files.put(inode, new Used(file, used == null ? 1 : used.users + 1));
+    return file;
+  }
+
+  private void release(SharedFile file) {
+    synchronized (this) {
+      int users = Objects.requireNonNull(files.get(file.inode())).users - 1;
+      if (users > 0) {
+        files.put(file.inode(), new Used(file, users));
+        return;
+      }
+      files.remove(file.inode());
+      Attr last = file.published().attr();
+      if (last != null) {
+        recentlyClosed.putLast(file.inode(), last);
+      }
+      if (recentlyClosed.size() > REMEMBERED_FILES) {
+        recentlyClosed.pollFirstEntry();
+      }
+    }
+    file.dispose();
+  }
+
+  public synchronized Optional<SharedFile> find(long inode) {
+    return Optional.ofNullable(files.get(inode)).map(Used::file);
+  }
+
+  public synchronized boolean isEmpty() {
+    return files.isEmpty();
+  }
+
+  public SharedFile.Handle open(long inode, boolean writable) throws AshlarException {
+    lease.checkOpen();
+    SharedFile file = use(inode);
+    try {
+      return writable ? file.openForWriting() : file.openForReading();
+    } catch (Throwable e) {
+      release(file);
+      throw e;
+    }
+  }
+
+  /** Creates a file, which must not exist, and opens it for writing. */
+  public SharedFile.Handle create(Command.Mknod node) throws AshlarException {
+    return lease.call(clientLease -> create(node, holds.create(clientLease)));
+  }
+
+  private SharedFile.Handle create(Command.Mknod node, PosixCommand.Hold hold)
+      throws AshlarException {
+    Opened opened;
+    try {
+      opened =
+          holds.submit(
+              hold.clientLease(),
+              dropped -> new PosixCommand.CreateHeld(hold, node, dropped),
+              Opened.class);
+    } catch (Throwable e) {
+      holds.drop(hold);
+      throw e;
+    }
+    long inode = opened.attr().inode();
+    synchronized (this) {
+      if (!files.containsKey(inode)) {
+        return use(inode).adopt(hold, opened);
+      }
+    }
+    holds.drop(hold); // another thread opened the new file first, and may be waiting for this lease
+    return open(inode, true);
+  }
+
+  /** Closes a handle, on another thread if it is writable, so that an interrupt loses no data. */
+  public void close(SharedFile.Handle handle) throws AshlarException {
+    Waits.await(services.world(), startClose(handle, false));
+  }
+
+  public void closeInBackground(SharedFile.Handle handle) {
+    var _ = startClose(handle, true);
+  }
+
+  private CompletableFuture<Boolean> startClose(SharedFile.Handle handle, boolean lazily) {
+    SharedFile file = handle.file();
+    if (!handle.writable()) {
+      file.detach(handle);
+      release(file);
+      return CompletableFuture.completedFuture(true);
+    }
+    return Detached.start(
+        services.world(),
+        "ashlar-client-close",
+        () -> {
+          try {
+            file.closeWritable(handle, lazily);
+          } finally {
+            file.detach(handle);
+            release(file);
+          }
+        });
+  }
+
+  /** Notes attributes from the masters, and returns them with this client's later changes. */
+  public Attr current(Attr seen) {
+    SharedFile file;
+    Attr newest;
+    synchronized (this) {
+      file = find(seen.inode()).orElse(null);
+      Attr closed = recentlyClosed.get(seen.inode());
+      newest = closed != null && closed.version() > seen.version() ? closed : seen;
+    }
+    if (file == null) {
+      return newest;
+    }
+    file.published().observe(newest);
+    return file.attr();
+  }
+
+  /** Makes a file survive the removal of its last name, if it is open. */
+  public void retain(long inode) throws AshlarException {
+    if (find(inode).isPresent() && services.level().hasExtents()) {
+      SharedFile file = use(inode);
+      try {
+        file.retain();
+      } finally {
+        release(file);
+      }
+    }
+  }
+
+  /** Publishes the buffered changes of a file, if it is open. */
+  public void publish(long inode) throws AshlarException {
+    Optional<SharedFile> file = find(inode);
+    if (file.isPresent()) {
+      file.get().publish();
+    }
+  }
+
+  public void invalidate(long inode) {
+    find(inode).ifPresent(file -> file.published().invalidate());
+  }
+
+  public void invalidateAll() {
+    all().forEach(file -> file.published().invalidate());
+  }
+
+  private synchronized List<SharedFile> all() {
+    return files.values().stream().map(Used::file).toList();
+  }
+
+  /** Fails all handles from now on, and publishes their changes. */
+  public void shutDown() throws AshlarException {
+    List<CompletableFuture<Boolean>> all = new ArrayList<>();
+    for (SharedFile file : all()) {
+      all.add(Detached.start(services.world(), "ashlar-client-close", file::shutDown));
+    }
+    var _ =
+        Detached.await(
+            services.world(),
+            CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new)),
+            services.config().masterDeadline(),
+            "Writing the open files");
+  }
+}

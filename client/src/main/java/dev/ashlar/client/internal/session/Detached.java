@@ -1,0 +1,58 @@
+package dev.ashlar.client.internal.session;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+
+/** Work that runs to its end on another thread, even if its caller is interrupted or times out. */
+public final class Detached {
+  /** The work. */
+  @FunctionalInterface
+  public interface Job {
+    void run() throws AshlarException;
+  }
+
+  private Detached() {}
+
+  public static CompletableFuture<Boolean> start(World world, String name, Job job) {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    world.startLight(
+        name,
+        () -> {
+          try {
+            job.run();
+            done.complete(true);
+          } catch (AshlarException | RuntimeException | VirtualMachineError e) {
+            done.completeExceptionally(e);
+          }
+        });
+    return done;
+  }
+
+  /** Waits for the result; {@code what} is the subject of the error message. */
+  public static <T> T await(World world, CompletableFuture<T> result, Duration limit, String what)
+      throws AshlarException {
+    try {
+      return world.await(result, limit.toNanos());
+    } catch (ExecutionException e) {
+      AshlarException cause = Transport.asAshlar(Objects.requireNonNullElse(e.getCause(), e));
+      throw new AshlarException(cause.code(), cause.getMessage(), e);
+    } catch (TimeoutException e) {
+      throw new AshlarException(
+          ErrorCode.TIMEOUT,
+          what
+              + " did not finish within "
+              + limit.toSeconds()
+              + " s: check that the cluster is reachable",
+          e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.TIMEOUT, what + " was interrupted", e);
+    }
+  }
+}

@@ -1,0 +1,204 @@
+package dev.ashlar.client.internal.write;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Group commit for small files that exist and are leased. Files that arrive while one batch is
+ * written share the chunk and the log entry of the next. A commit is retried until its outcome is
+ * known. Thread-safe; runs one thread until it has been idle for a while.
+ */
+public final class SmallCommits {
+  private static final int MAX_WAITING = 256;
+  private static final long IDLE_NS = 3_000_000_000L;
+
+  /** The complete new content of a file. */
+  record Request(
+      Lease lease,
+      Policy policy,
+      ByteBuffer content,
+      long modifiedNs,
+      boolean release,
+      CompletableFuture<Attr> outcome) {}
+
+  /** The unnamed file under which the shared chunks are staged. */
+  private record Scratch(Lease lease, ChunkAllocator allocator) {}
+
+  private final ClientServices services;
+  private final World.Signal arrival;
+  private final ArrayDeque<Request> waiting = new ArrayDeque<>();
+  private boolean running;
+
+  /** Used by the running thread only. */
+  private @Nullable Scratch scratch;
+
+  public SmallCommits(ClientServices services) {
+    this.services = services;
+    this.arrival = services.world().signal();
+  }
+
+  /** Returns false if the queue is full. */
+  synchronized boolean offer(Request request) {
+    if (waiting.size() == MAX_WAITING) {
+      return false;
+    }
+    if (!running) {
+      var _ = services.world().start("ashlar-client-small-files", this::run);
+      running = true;
+    }
+    waiting.add(request);
+    arrival.raise();
+    return true;
+  }
+
+  private void run() {
+    while (true) {
+      List<Request> batch = nextBatch();
+      if (!batch.isEmpty()) {
+        try {
+          commitWithRetries(batch);
+        } catch (AshlarException | RuntimeException | VirtualMachineError e) {
+          batch.forEach(request -> request.outcome.completeExceptionally(e));
+        }
+      } else if (!awaitArrival() && stopIfIdle()) {
+        return;
+      }
+    }
+  }
+
+  private boolean awaitArrival() {
+    try {
+      return arrival.await(IDLE_NS);
+    } catch (InterruptedException e) {
+      return false;
+    }
+  }
+
+  private synchronized boolean stopIfIdle() {
+    running = !waiting.isEmpty();
+    if (!running) {
+      dropScratch();
+    }
+    return !running;
+  }
+
+  /** The oldest request, and the others of its policy that fit into the same chunk. */
+  private synchronized List<Request> nextBatch() {
+    List<Request> batch = new ArrayList<>(waiting.size());
+    long bytes = 0;
+    for (Iterator<Request> all = waiting.iterator(); all.hasNext(); ) {
+      Request next = all.next();
+      if (batch.isEmpty()
+          || (next.policy.equals(batch.getFirst().policy)
+              && bytes + next.content.remaining()
+                  <= Math.min(Packer.MOST_BYTES, next.policy.chunkBytes()))) {
+        bytes += next.content.remaining();
+        batch.add(next);
+        all.remove();
+      }
+    }
+    return batch;
+  }
+
+  private void commitWithRetries(List<Request> batch) throws AshlarException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        commit(batch);
+        return;
+      } catch (AshlarException e) {
+        dropScratch();
+        if (!PackWriter.dropped(e)) {
+          throw e;
+        }
+        if (attempt == PackWriter.TRIES) { // the leases of the files themselves are not affected
+          throw new AshlarException(
+              ErrorCode.UNAVAILABLE, "Small files could not be written: " + e.getMessage(), e);
+        }
+      }
+    }
+  }
+
+  private void commit(List<Request> batch) throws AshlarException {
+    Policy policy = batch.getFirst().policy;
+    Scratch staged = scratch(policy);
+    List<PosixCommand.SmallContent> files = new ArrayList<>();
+    long bytes = 0;
+    for (Request r : batch) {
+      files.add(
+          new PosixCommand.SmallContent(
+              r.lease.inode(),
+              r.lease.epoch(),
+              bytes,
+              r.content.remaining(),
+              r.modifiedNs,
+              r.release));
+      bytes += r.content.remaining();
+    }
+    ChunkUpload.Source source =
+        writer -> {
+          for (Request request : batch) {
+            writer.write(request.content.duplicate());
+          }
+        };
+    CommittedChunk chunk =
+        ChunkUpload.run(services, SparePack.NAME, staged.allocator, policy, bytes, source)
+            .chunks()
+            .getFirst();
+    ExtentCommand.Allocation next = staged.allocator.refill(policy, 1);
+    Command command =
+        new PosixCommand.CommitSmallFiles(
+            staged.lease.inode(), staged.lease.epoch(), chunk, files, next);
+    var reply =
+        services.masters().submitUntilDecided(command, PosixReply.SmallFilesCommitted.class);
+    for (int i = 0; i < batch.size(); i++) {
+      settle(batch.get(i), reply.outcomes().get(i));
+    }
+    staged.allocator.addSpares(next, reply.next());
+  }
+
+  private static void settle(Request request, MasterReply.PackedOutcome outcome) {
+    ErrorReply refusal = outcome.refusal();
+    if (refusal == null) {
+      request.outcome.complete(Objects.requireNonNull(outcome.attr()));
+    } else {
+      request.outcome.completeExceptionally(new AshlarException(refusal.code(), refusal.detail()));
+    }
+  }
+
+  private Scratch scratch(Policy policy) throws AshlarException {
+    if (scratch == null) {
+      Lease lease = Lease.ofNewFile(services, 0, 0, policy.toString());
+      scratch = new Scratch(lease, new ChunkAllocator(services, lease));
+    }
+    return scratch;
+  }
+
+  private void dropScratch() {
+    Scratch old = scratch;
+    scratch = null;
+    if (old != null) {
+      old.allocator.close();
+      old.lease.closeInBackground();
+    }
+  }
+}
