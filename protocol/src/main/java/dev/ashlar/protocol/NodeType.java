@@ -1,6 +1,7 @@
 package dev.ashlar.protocol;
 
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
 
 /**
  * The POSIX type of an inode. Level-1 clients cannot decode further {@link FileType}s, so a special

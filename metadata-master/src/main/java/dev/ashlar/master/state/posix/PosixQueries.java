@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Evaluates long polls against the current state. Errors are {@link Refusal}s. */
+/** Evaluates long polls against the current state. Errors are thrown as refusals. */
 public final class PosixQueries {
   private static final int MAX_RECALLS = 4_096;
 
