@@ -5,7 +5,7 @@ package dev.ashlar.protocol;
  * TokenSigner}).
  *
  * @param version highest version it is for: writing needs exactly this one, reading any up to it
- * @param rights sum of {@link #READ} and {@link #WRITE}
+ * @param rights sum of {@link #READ}, {@link #WRITE} and {@link #USE_RESERVE}
  * @param epoch lease epoch of the writer, 0 for readers
  * @param group placement group of the chunk
  * @param expiresMs wall clock of the signing master, ms since 1970, after which it is worth nothing
@@ -23,6 +23,9 @@ public record BlockToken(
     byte[] mac) {
   public static final int READ = 1;
   public static final int WRITE = 2;
+
+  /** Allows a write that is meant to free space to use the last free bytes of a disk. */
+  public static final int USE_RESERVE = 4;
 
   /** Chunk id in a token that is good for every chunk (rebuild between servers, fsck). */
   public static final long ANY_CHUNK = -1;

@@ -125,7 +125,14 @@ final class ChunkHandler implements RpcHandler {
       }
       BlockWrite where =
           new BlockWrite(
-              w.block(), w.group(), w.token().epoch(), w.base(), w.keep(), w.offset(), w.crcs());
+              w.block(),
+              w.group(),
+              w.token().epoch(),
+              w.base(),
+              w.keep(),
+              w.offset(),
+              w.crcs(),
+              (w.token().rights() & BlockToken.USE_RESERVE) == 0);
       int bytes = payload.readableBytes();
       answer =
           w.seal()

@@ -14,6 +14,20 @@ import dev.ashlar.protocol.BlockKey;
  * @param offset of the first byte from the start of the block, a multiple of the slice size
  * @param crcs CRC32C of each slice of the payload, as the writer computed them; not changed
  *     afterwards
+ * @param leaveHeadroom whether to spare the last free bytes for writes that free space
  */
 public record BlockWrite(
-    BlockKey block, long group, long epoch, long base, long keep, long offset, int[] crcs) {}
+    BlockKey block,
+    long group,
+    long epoch,
+    long base,
+    long keep,
+    long offset,
+    int[] crcs,
+    boolean leaveHeadroom) {
+  /** A write that may fill the disk. */
+  public BlockWrite(
+      BlockKey block, long group, long epoch, long base, long keep, long offset, int[] crcs) {
+    this(block, group, epoch, base, keep, offset, crcs, false);
+  }
+}

@@ -113,7 +113,7 @@ final class StoreCore {
               + " does not continue it");
     }
     try {
-      room(bytes);
+      room(w.leaveHeadroom() ? bytes + headroom() : bytes);
       s.add(
           appendData(key, w.epoch(), w.group(), w.offset(), w.crcs(), bytes, payload),
           bytes,
@@ -564,6 +564,12 @@ final class StoreCore {
   /** What the reserve has beyond one segment, but no more than so much. */
   long spareBytes(long most) {
     return Math.clamp(options.reserveBytes() - options.segmentBytes(), 0, most);
+  }
+
+  /** Space for the largest block, but at most an eighth of a small disk. */
+  private int headroom() {
+    long capacity = options.capacityBytes() > 0 ? options.capacityBytes() : Long.MAX_VALUE;
+    return (int) Math.min(BlockLayout.BLOCK_BYTES, capacity / 8);
   }
 
   /** Refuses new data while deletions can still be recorded. */

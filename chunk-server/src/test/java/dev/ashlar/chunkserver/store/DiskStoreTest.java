@@ -26,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -357,6 +358,30 @@ class DiskStoreTest {
     assertArrayEquals(a, read(store, A2));
     assertArrayEquals(b, read(store, B1));
     assertEquals(List.of(), store.takeBad());
+  }
+
+  @Test
+  void ordinaryWritesLeaveHeadroomForCompaction() throws IOException {
+    store.close();
+    store = DiskStore.open(dir.resolve("small"), DiskOptions.DEFAULTS.withCapacity(8 << 20));
+    ByteBuffer slice = ByteBuffer.allocate(SLICE);
+    CRC32C crc = new CRC32C();
+    crc.update(slice.duplicate());
+    int[] crcs = {(int) crc.getValue()};
+    AshlarException refusal =
+        assertThrows(
+            AshlarException.class,
+            () -> {
+              for (long offset = 0; ; offset += SLICE) {
+                get(
+                    store.write(
+                        new BlockWrite(A1, 1, 1, 0, 0, offset, crcs, true), slice.duplicate()));
+              }
+            });
+    assertEquals(ErrorCode.NO_SPACE, refusal.code());
+    byte[] compacted = random(1, 512 << 10);
+    put(store, B1, compacted);
+    assertArrayEquals(compacted, read(store, B1));
   }
 
   @Test

@@ -361,7 +361,9 @@ public final class Leader {
         Topology t = fresh ? metadata.reload() : metadata.topology();
         liveness.topology(t);
         ClusterView view =
-            useReserve ? liveness.snapshot() : SpaceReserve.excludedFrom(liveness.snapshot());
+            useReserve
+                ? SpaceReserve.includedIn(liveness.snapshot())
+                : SpaceReserve.excludedFrom(liveness.snapshot());
         p = new Placed(new Placement(t, view, selector), clock.getAsLong());
         placed.put(useReserve, p);
       }

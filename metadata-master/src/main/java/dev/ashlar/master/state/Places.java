@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.content.SpaceReserve;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -110,7 +111,9 @@ public final class Places {
   }
 
   /** Fills a place for a writer, which the state machine could only name by disks. */
-  static ChunkPlace writing(ChunkPlace p, ClusterView view, Tokens tokens) {
+  static ChunkPlace writing(ChunkPlace p, ClusterView disks, Tokens tokens) {
+    boolean useReserve = (p.token().rights() & BlockToken.USE_RESERVE) != 0;
+    ClusterView view = useReserve ? SpaceReserve.includedIn(disks) : disks;
     List<BlockPlace> blocks = new ArrayList<>();
     for (BlockPlace b : p.blocks()) {
       BlockPlace place = at(b.disk(), b.replacement(), view, DiskView::writable);

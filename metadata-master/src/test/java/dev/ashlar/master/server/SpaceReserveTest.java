@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -55,6 +56,7 @@ final class SpaceReserveTest {
               inode, file.epoch(), Allocation.of("mirror-1", 0, 1, true), new int[0]);
       ChunkPlace p = ((MasterReply.Allocated) client.submit(reserved)).chunks().getFirst();
       assertTrue(p.blocks().getFirst().reachable());
+      assertTrue((p.token().rights() & BlockToken.USE_RESERVE) != 0);
       CommittedChunk chunk =
           new CommittedChunk(
               0, p.chunk(), p.version(), 100, p.group(), p.groupEpoch(), 1, 0, new int[1]);

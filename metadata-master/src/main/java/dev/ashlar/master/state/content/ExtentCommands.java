@@ -92,7 +92,8 @@ public final class ExtentCommands {
       return List.of();
     }
     staging.check(Inodes.policy(a.policy()), inode, a.firstSlot(), a.count(), true, a.groups());
-    return staging.stage(inode, epoch, a.firstSlot(), a.count(), true, a.groups());
+    return new Staging(c, a.useReserve())
+        .stage(inode, epoch, a.firstSlot(), a.count(), true, a.groups());
   }
 
   private MasterReply stageEdits(long client, StageEdits m) {

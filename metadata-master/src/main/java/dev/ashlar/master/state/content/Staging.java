@@ -31,9 +31,15 @@ public final class Staging {
   private static final int ANEW = 16;
 
   private final Changes c;
+  private final int rights;
 
   public Staging(Changes c) {
+    this(c, false);
+  }
+
+  Staging(Changes c, boolean useReserve) {
     this.c = c;
+    this.rights = BlockToken.READ | BlockToken.WRITE | (useReserve ? BlockToken.USE_RESERVE : 0);
   }
 
   /** Checks everything that {@link #stage} relies on. */
@@ -158,7 +164,7 @@ public final class Staging {
     return targets;
   }
 
-  private static ChunkPlace place(
+  private ChunkPlace place(
       int index, StagedRow row, GroupRow group, long storedLength, long validLength) {
     List<BlockPlace> blocks = new ArrayList<>();
     for (int i = 0; i < row.targets().length; i++) {
@@ -166,14 +172,7 @@ public final class Staging {
     }
     BlockToken unsigned =
         new BlockToken(
-            row.chunk(),
-            row.version(),
-            BlockToken.READ | BlockToken.WRITE,
-            row.epoch(),
-            row.group(),
-            0,
-            0,
-            new byte[0]);
+            row.chunk(), row.version(), rights, row.epoch(), row.group(), 0, 0, new byte[0]);
     return new ChunkPlace(
         index,
         row.chunk(),
