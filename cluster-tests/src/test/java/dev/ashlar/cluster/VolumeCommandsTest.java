@@ -25,7 +25,7 @@ class VolumeCommandsTest {
 
   @BeforeAll
   static void startCluster() throws IOException {
-    cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "256m");
+    cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "96m");
   }
 
   @AfterAll
@@ -146,7 +146,7 @@ class VolumeCommandsTest {
     Await.until(
         "trimmed space can be written again",
         VolumeRig.LIMIT,
-        () -> rig.attempt("qemu-io -f raw -c 'write -P 2 1M 64M' $(uri a filler)").exit() == 0);
-    rig.sh("qemu-io -f raw -c 'read -P 1 0 1M' -c 'read -P 2 1M 64M' $(uri a filler)");
+        () -> rig.attempt("qemu-io -f raw -c 'write -P 2 1M 32M' $(uri a filler)").exit() == 0);
+    rig.sh("qemu-io -f raw -c 'read -P 1 0 1M' -c 'read -P 2 1M 32M' $(uri a filler)");
   }
 }

@@ -7,6 +7,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -159,7 +160,7 @@ public final class Volumes {
     try {
       World.Signal batchFull = world.signal();
       VolumeConfig config =
-          VolumeConfig.standard(world, clusterBytes(), memoryBytes, batchFull::raise);
+          VolumeConfig.standard(world, reserveBytes(log), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
       Maintenance maintenance = new Maintenance(catalog, name, log, volume, batchFull);
@@ -172,9 +173,10 @@ public final class Volumes {
     }
   }
 
-  private long clusterBytes() throws AshlarException {
-    long bytes = fs.statfs().rawBytes();
-    return bytes > 0 ? bytes : Long.MAX_VALUE; // a new leader has not heard from any disk yet
+  /** Estimates the reserve: chunk servers keep one block free, and masters about 1 % net. */
+  private long reserveBytes(LeasedLog log) throws AshlarException {
+    long chunkBytes = Policy.parse(fs.getattr(log.inode()).policy()).chunkBytes();
+    return Math.max(chunkBytes, fs.statfs().rawBytes() / 100);
   }
 
   private LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {

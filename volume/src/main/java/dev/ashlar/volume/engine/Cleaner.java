@@ -100,7 +100,7 @@ final class Cleaner {
 
   private SegmentTable.Usage usage() throws AshlarException {
     // A copy that exhausted the reserve of a full cluster would block the trims behind it.
-    long space = writer.isFull() ? 2 * state.config.maxBufferBytes() / BLOCK_BYTES : segmentBlocks;
+    long space = writer.isFull() ? state.config.reserveBytes() / 2 / BLOCK_BYTES : segmentBlocks;
     return state.locked(() -> state.segments.usage(sharedEnd, unreadable, space));
   }
 

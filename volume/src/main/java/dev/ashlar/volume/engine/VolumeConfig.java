@@ -15,7 +15,8 @@ import java.util.function.LongSupplier;
  * @param pageRows the most rows of a map page
  * @param replayBatches batches after which a checkpoint is due, which bounds the time to attach
  * @param memoryBytes for buffered writes and cached map pages; may change while the volume is open
- * @param maxBufferBytes the limit on writes that are acknowledged but not yet durable
+ * @param reserveBytes how much can still be appended once the cluster is full; buffered writes and
+ *     the copies of the cleaner must fit into it
  * @param clock monotonic, in nanoseconds
  * @param readers runs the parts of a fragmented read
  * @param onBatchFull signals, without blocking, that {@link Volume#writeBehind} has work
@@ -26,35 +27,33 @@ public record VolumeConfig(
     int pageRows,
     int replayBatches,
     LongSupplier memoryBytes,
-    long maxBufferBytes,
+    long reserveBytes,
     LongSupplier clock,
     Executor readers,
     Runnable onBatchFull) {
   /** Enough to go on accepting writes while a whole segment is committed. */
   private static final long MAX_BUFFER_BYTES = 48L << 20;
 
-  /**
-   * Segments of 32 MiB, batches of 1 MiB and pages of about one block.
-   *
-   * @param clusterBytes raw capacity; buffered writes must fit into its reserve once it is full
-   */
+  /** Segments of 32 MiB, batches of 1 MiB and pages of about one block. */
   public static VolumeConfig standard(
-      World world, long clusterBytes, LongSupplier memoryBytes, Runnable onBatchFull) {
+      World world, long reserveBytes, LongSupplier memoryBytes, Runnable onBatchFull) {
     return new VolumeConfig(
         8192,
         LogTail.MAX_BATCH_BLOCKS,
         512,
         1024,
         memoryBytes,
-        Math.min(MAX_BUFFER_BYTES, clusterBytes / 512),
+        reserveBytes,
         world::nanoTime,
         task -> world.startLight("volume-read", task),
         onBatchFull);
   }
 
   long bufferBytes() {
-    return Math.max(
-        (long) batchBlocks * BLOCK_BYTES, Math.min(memoryBytes.getAsLong() / 2, maxBufferBytes));
+    return Math.clamp(
+        Math.min(memoryBytes.getAsLong() / 2, reserveBytes / 8),
+        (long) batchBlocks * BLOCK_BYTES,
+        MAX_BUFFER_BYTES);
   }
 
   long mapBytes() {

@@ -35,6 +35,8 @@ public final class LogWriter {
 
   private long written;
   private long lastRefusalNs;
+  private boolean usingReserve;
+  private volatile boolean hasCommitted;
   private volatile long durable;
   private volatile @Nullable AshlarException noSpace;
 
@@ -112,15 +114,21 @@ public final class LogWriter {
     return noSpace != null;
   }
 
-  /** Fails with NO_SPACE while the cluster is full. An occasional empty batch tests for space. */
+  /**
+   * Fails with NO_SPACE while the cluster is full. An empty batch tests for space now and then, and
+   * before the first write, or a client could drain the reserve by reconnecting.
+   */
   public void requireSpace() throws AshlarException {
-    if (noSpace == null) {
+    if (hasCommitted && noSpace == null) {
       return;
     }
     ioLock.lock();
     try {
-      if (noSpace != null && clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS) {
-        noSpace = null;
+      if (noSpace == null
+          ? !hasCommitted
+          : clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS) {
+        flush();
+        usingReserve = false;
         file.useReserve(false);
         var _ = locked(() -> tail.batchWithRoom(0).start);
         flush();
@@ -171,6 +179,10 @@ public final class LogWriter {
 
   private void sync() throws AshlarException {
     file.sync();
+    if (!usingReserve) {
+      noSpace = null;
+    }
+    hasCommitted = true;
     durable =
         locked(() -> {
           tail.dropBefore(written, bufferLimit.getAsLong());
@@ -181,11 +193,12 @@ public final class LogWriter {
   /** Starts over from the last commit. Returns only if the reserve is yet to be tried. */
   private void rewind(AshlarException failure) throws AshlarException {
     written = durable;
-    if (failure.code() != ErrorCode.NO_SPACE || noSpace != null) {
+    if (failure.code() != ErrorCode.NO_SPACE || usingReserve) {
       throw failure;
     }
     noSpace = failure;
     lastRefusalNs = clock.getAsLong();
+    usingReserve = true;
     file.useReserve(true);
   }
 

@@ -19,9 +19,11 @@ public final class MemoryLog implements LogFile {
     void run(String operation) throws AshlarException;
   }
 
+  private static final long RESERVE_BLOCKS = 64;
+
   public volatile Hook hook = _ -> {};
   public volatile long capacityBlocks = Integer.MAX_VALUE;
-  long reserveBlocks = 64;
+
   long blocksWritten;
   int syncs;
 
@@ -39,7 +41,7 @@ public final class MemoryLog implements LogFile {
         16,
         20,
         () -> memoryBytes,
-        24 * BLOCK_BYTES,
+        RESERVE_BLOCKS * BLOCK_BYTES,
         () -> clock.addAndGet(1_000_000_000),
         Runnable::run,
         () -> {});
@@ -99,7 +101,7 @@ public final class MemoryLog implements LogFile {
   public void sync() throws AshlarException {
     mayFail("sync");
     synchronized (this) {
-      if (blocks.size() + pendingBlocks > capacityBlocks + (reserveAllowed ? reserveBlocks : 0)) {
+      if (blocks.size() + pendingBlocks > capacityBlocks + (reserveAllowed ? RESERVE_BLOCKS : 0)) {
         dropPending();
         throw new AshlarException(ErrorCode.NO_SPACE, "full");
       }

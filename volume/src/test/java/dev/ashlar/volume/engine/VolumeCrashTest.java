@@ -68,7 +68,7 @@ final class VolumeCrashTest {
               random.nextInt(8, 40),
               random.nextInt(4, 60),
               () -> memory,
-              memory,
+              Long.MAX_VALUE,
               () -> 0,
               Runnable::run,
               () -> {});

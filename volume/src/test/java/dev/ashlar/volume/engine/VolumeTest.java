@@ -31,7 +31,7 @@ final class VolumeTest {
   private final SplittableRandom random = new SplittableRandom(1);
   private final VolumeConfig config =
       new VolumeConfig(
-          128, 60, 256, 100, () -> 4 << 20, 120 * BLOCK_BYTES, () -> 0, Runnable::run, () -> {});
+          128, 60, 256, 100, () -> 4 << 20, 960 * BLOCK_BYTES, () -> 0, Runnable::run, () -> {});
   private final MemoryLog log = new MemoryLog();
 
   static byte[] content(BlockDevice device) throws AshlarException {
@@ -123,6 +123,10 @@ final class VolumeTest {
     assertArrayEquals(
         filled(7, accepted.get()).array(),
         read(Volume.openReadOnly(log.committed(), config), 0, accepted.get()));
+    MemoryLog stillFull = log.committed();
+    stillFull.capacityBlocks = log.capacityBlocks;
+    Volume reattached = Volume.open(stillFull, config);
+    assertThrows(AshlarException.class, () -> reattached.write(0, filled(9, BLOCK_BYTES)));
     volume.trim(0, 300 * BLOCK_BYTES);
     settle(volume);
     volume.write(0, filled(8, 200 * BLOCK_BYTES));
