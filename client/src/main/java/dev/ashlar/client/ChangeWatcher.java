@@ -102,6 +102,10 @@ public final class ChangeWatcher implements AutoCloseable {
         change.timeNs());
   }
 
+  public boolean isOpen() {
+    return !closed;
+  }
+
   @Override
   public void close() {
     closed = true;

@@ -169,6 +169,9 @@ public final class LockManager {
         file.publish();
         return;
       } catch (AshlarException e) {
+        if (e.code() == ErrorCode.LEASE_LOST) {
+          throw e; // the writes are gone already
+        }
         if (lease.isClosed()
             || (e.code() != ErrorCode.TIMEOUT && e.code() != ErrorCode.UNAVAILABLE)) {
           file.abandon(e);

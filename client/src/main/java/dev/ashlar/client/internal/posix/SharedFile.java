@@ -126,8 +126,13 @@ public final class SharedFile {
     var _ = clientLease.current(); // an earlier loss must not fence the new handle
     Handle handle = new Handle(this, false);
     published.invalidate();
-    var _ = read(handle, ReadableFile::size);
-    handles.add(handle);
+    handles.add(handle); // first, so that a closing writer leaves its hold
+    try {
+      var _ = read(handle, ReadableFile::size);
+    } catch (Throwable e) {
+      handles.remove(handle);
+      throw e;
+    }
     return handle;
   }
 
@@ -295,7 +300,9 @@ public final class SharedFile {
           modifiedNs = services.world().wallNs();
           return operation.on(w.file);
         } catch (AshlarException e) {
-          if (!abandonIfUnusable(w, e) || e.code() != ErrorCode.LEASE_LOST) {
+          if (e.code() == ErrorCode.TOO_LARGE && w.file.isDirty()) {
+            var _ = w.file.fsync(); // the writer may have outrun the write-back
+          } else if (!abandonIfUnusable(w, e) || e.code() != ErrorCode.LEASE_LOST) {
             throw e;
           }
         } finally {
@@ -338,7 +345,7 @@ public final class SharedFile {
     Writing w = writing;
     if (w != null && w.file.isDirty()) {
       try {
-        var _ = w.file.fsync();
+        var _ = w.file.fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         rethrowUnlessRetired(w, e);
         if (w.file.isDirty()) {
@@ -479,7 +486,7 @@ public final class SharedFile {
       boolean last = handles.stream().noneMatch(Handle::writable);
       try {
         if (last) {
-          finish(w, lazily && handles.isEmpty());
+          finish(w, lazily);
         } else if (w.file.isDirty()) {
           var _ = w.file.fsync();
         }
@@ -494,12 +501,16 @@ public final class SharedFile {
     }
   }
 
-  private void finish(Writing w, boolean withHold) throws AshlarException {
-    if (withHold) {
+  private void finish(Writing w, boolean lazily) throws AshlarException {
+    if (lazily) {
       var _ = w.file.fsync();
       retire(w);
-      w.lease.releasedByCommit();
-      hold.drop();
+      if (handles.isEmpty()) {
+        w.lease.releasedByCommit();
+        hold.drop();
+      } else {
+        w.lease.closeInBackground();
+      }
     } else {
       w.file.release();
       retire(w);

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -367,8 +368,13 @@ public final class MutableFile implements WritableFile {
 
   @Override
   public Attr fsync() throws AshlarException {
+    return fsync(Duration.ofNanos(Long.MAX_VALUE));
+  }
+
+  /** Fails with TIMEOUT if earlier commits take longer than {@code maxQueueTime}. */
+  public Attr fsync(Duration maxQueueTime) throws AshlarException {
     long sequence = pending.sequence();
-    try (var _ = commitLock.lock()) {
+    try (var _ = commitLock.lock(maxQueueTime)) {
       if (needsCommit(sequence)) {
         PendingChanges.Snapshot snapshot;
         try (var _ = writeLock.lock()) {
