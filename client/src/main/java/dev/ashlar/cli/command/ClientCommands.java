@@ -22,6 +22,8 @@ public final class ClientCommands {
                 new MvCommand(),
                 new RmCommand(),
                 new PolicyCommand(),
+                new LockCommand(),
+                new WatchCommand(),
                 new DuCommand(),
                 new DfCommand())),
         new Program.Section(

@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.time.Instant;
@@ -35,9 +36,9 @@ final class JsonOutput {
     Map<String, @Nullable Object> fields = new LinkedHashMap<>();
     fields.put("path", path);
     fields.put("name", Paths.name(path));
-    fields.put("type", attr.type().name().toLowerCase(Locale.ROOT));
+    fields.put("type", NodeType.of(attr).name().toLowerCase(Locale.ROOT));
     fields.put("size", attr.size());
-    fields.put("mode", "%04o".formatted(attr.mode()));
+    fields.put("mode", "%04o".formatted(attr.mode() & ~NodeType.MASK));
     fields.put("uid", Integer.toUnsignedLong(attr.uid()));
     fields.put("gid", Integer.toUnsignedLong(attr.gid()));
     fields.put("links", attr.links());
@@ -48,6 +49,9 @@ final class JsonOutput {
     fields.put("changed", Instant.EPOCH.plusNanos(attr.changedNs()).toString());
     fields.put("policy", attr.policy().isEmpty() ? null : attr.policy());
     fields.put("target", target);
+    if (NodeType.of(attr).isDevice()) {
+      fields.put("rdev", NodeType.rdev(attr));
+    }
     return fields;
   }
 }

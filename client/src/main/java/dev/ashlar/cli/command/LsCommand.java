@@ -9,7 +9,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Place;
-import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.cli.remote.RemoteNames;
 import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
@@ -39,7 +39,7 @@ public final class LsCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[-l] [-h] [-R] [--json] [REMOTE...]";
+    return "[-l] [-h] [-R] [--json] [--stale] [REMOTE...]";
   }
 
   @Override
@@ -54,6 +54,7 @@ public final class LsCommand implements CliCommand {
   public Options options() {
     return Connection.options()
         .addOption(JsonOutput.option())
+        .addOption(Opt.stale())
         .addOption("l", "long", false, "show attributes")
         .addOption("R", "recursive", false, "list subdirectories recursively")
         .addOption("h", "human", false, "with -l, show sizes with units, such as 1.5 MiB");
@@ -71,11 +72,11 @@ public final class LsCommand implements CliCommand {
       Opt.remote(path);
     }
     try (Connection connection = Connection.open(in)) {
-      return print(connection.files(), in, paths);
+      return print(connection.names(in.has("stale")), in, paths);
     }
   }
 
-  static int print(RemoteFiles files, Invocation in, List<String> paths) throws IOException {
+  static int print(RemoteNames files, Invocation in, List<String> paths) throws IOException {
     Each each = new Each(in, "ls");
     try (Json.ArrayWriter json = JsonOutput.open(in)) {
       new Listing(files, in, json).print(paths, each);
@@ -85,7 +86,7 @@ public final class LsCommand implements CliCommand {
 
   /** One run; for one thread. */
   private static final class Listing implements TreeWalk.Visitor<Attr> {
-    private final RemoteFiles files;
+    private final RemoteNames files;
     private final Terminal terminal;
     private final Json.@Nullable ArrayWriter json;
     private final boolean attributes;
@@ -93,7 +94,7 @@ public final class LsCommand implements CliCommand {
     private final boolean recursive;
     private boolean printed;
 
-    Listing(RemoteFiles files, Invocation in, Json.@Nullable ArrayWriter json) {
+    Listing(RemoteNames files, Invocation in, Json.@Nullable ArrayWriter json) {
       this.files = files;
       this.terminal = in.terminal();
       this.json = json;

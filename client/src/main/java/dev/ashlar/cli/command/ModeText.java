@@ -1,5 +1,6 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 
 /** Type and permissions as ls shows them: drwxr-xr-x. */
@@ -9,8 +10,12 @@ final class ModeText {
   static String of(Attr attr) {
     char[] text = "-rwxrwxrwx".toCharArray();
     text[0] =
-        switch (attr.type()) {
-          case FILE, PACK -> '-';
+        switch (NodeType.of(attr)) {
+          case FILE -> '-';
+          case FIFO -> 'p';
+          case SOCKET -> 's';
+          case CHARACTER_DEVICE -> 'c';
+          case BLOCK_DEVICE -> 'b';
           case DIRECTORY -> 'd';
           case SYMLINK -> 'l';
         };

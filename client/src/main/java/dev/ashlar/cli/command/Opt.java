@@ -19,6 +19,11 @@ final class Opt {
     return Option.builder().longOpt(name).desc(description).get();
   }
 
+  static Option stale() {
+    return flag(
+        "stale", "let any master answer, even without a quorum; the answer may be outdated");
+  }
+
   /** A path of the cluster as it was typed. */
   static String remote(String operand) throws UsageException {
     if (operand.isEmpty()) {

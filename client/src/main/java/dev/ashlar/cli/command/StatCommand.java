@@ -7,8 +7,10 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.RemoteNames;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.io.IOException;
@@ -33,13 +35,14 @@ public final class StatCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[-L] [--json] REMOTE...";
+    return "[-L] [--json] [--stale] REMOTE...";
   }
 
   @Override
   public Options options() {
     return Connection.options()
         .addOption(JsonOutput.option())
+        .addOption(Opt.stale())
         .addOption("L", "dereference", false, "follow symbolic links");
   }
 
@@ -58,40 +61,51 @@ public final class StatCommand implements CliCommand {
         Json.ArrayWriter json = JsonOutput.open(in)) {
       Each each = new Each(in, name());
       for (String path : paths) {
-        each.run(path, () -> show(connection.fs(), path, in, json));
+        each.run(
+            path, () -> show(connection.fs(), connection.names(in.has("stale")), path, in, json));
       }
       return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
     }
   }
 
   private static void show(
-      AshlarFileSystem fs, String path, Invocation in, Json.@Nullable ArrayWriter json)
+      AshlarFileSystem fs,
+      RemoteNames names,
+      String path,
+      Invocation in,
+      Json.@Nullable ArrayWriter json)
       throws IOException {
-    Attr a = fs.resolve(Paths.normalize(path), in.has("L") || Paths.meansDirectory(path)).attr();
+    Attr a = names.resolve(Paths.normalize(path), in.has("L") || Paths.meansDirectory(path)).attr();
     if (json == null) {
-      print(fs, path, a, in);
+      print(fs, names, path, a, in);
       return;
     }
-    String target = a.type() == FileType.SYMLINK ? fs.readlink(a.inode()) : null;
+    String target = a.type() == FileType.SYMLINK ? names.readlink(a.inode()) : null;
     Map<String, @Nullable Object> fields = JsonOutput.entry(Paths.normalize(path), a, target);
-    fields.put("layout", a.type() == FileType.FILE ? FileLayout.read(fs, a) : null);
+    fields.put("layout", showsLayout(a, in) ? FileLayout.read(fs, a) : null);
     json.add(fields);
   }
 
-  private static void print(AshlarFileSystem fs, String path, Attr a, Invocation in)
+  /** Only the leader knows the locations of blocks. */
+  private static boolean showsLayout(Attr a, Invocation in) {
+    return NodeType.of(a) == NodeType.FILE && !in.has("stale");
+  }
+
+  private static void print(
+      AshlarFileSystem fs, RemoteNames names, String path, Attr a, Invocation in)
       throws IOException {
     PrintStream out = in.terminal().out();
     String target =
         a.type() == FileType.SYMLINK
-            ? " -> " + in.terminal().printable(fs.readlink(a.inode()))
+            ? " -> " + in.terminal().printable(names.readlink(a.inode()))
             : "";
     out.println("  name " + in.terminal().printable(path) + target);
     out.println(
         "  type "
-            + a.type().name().toLowerCase(Locale.ROOT)
+            + NodeType.of(a).name().toLowerCase(Locale.ROOT)
             + ", inode "
             + a.inode()
-            + ", version "
+            + (NodeType.of(a).isDevice() ? ", device number " : ", version ")
             + a.version()
             + ", links "
             + a.links());
@@ -100,15 +114,16 @@ public final class StatCommand implements CliCommand {
             + a.size()
             + (a.isDirectory() ? " entries" : " bytes (" + Sizes.human(a.size()) + ")"));
     out.printf(
-        "  mode %s (%04o), owner %d, group %d%n", ModeText.of(a), a.mode(), a.uid(), a.gid());
+        "  mode %s (%04o), owner %d, group %d%n",
+        ModeText.of(a), a.mode() & ~NodeType.MASK, a.uid(), a.gid());
     out.println("access " + Times.exact(a.accessedNs()));
     out.println("modify " + Times.exact(a.modifiedNs()));
     out.println("change " + Times.exact(a.changedNs()));
-    if (a.type() == FileType.SYMLINK) {
+    if (a.type() == FileType.SYMLINK || NodeType.of(a).isSpecial()) {
       return;
     }
     out.println("policy " + (a.policy().isEmpty() ? "inherited" : a.policy()));
-    if (a.type() == FileType.FILE) {
+    if (showsLayout(a, in)) {
       FileLayout layout = FileLayout.read(fs, a);
       if (layout == null) {
         out.println("Chunks are not shown, because the masters run an older version of Ashlar.");

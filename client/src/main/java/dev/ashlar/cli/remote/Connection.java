@@ -4,6 +4,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.StaleReads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,11 +24,12 @@ public final class Connection implements AutoCloseable {
   private final AshlarFileSystem fs;
   private final Thread stopHook;
   private final OutageNotice notice;
+  private volatile Runnable beforeStop = () -> {};
 
   private Connection(ClientConfig config, Invocation in) throws IOException {
     fs = AshlarFileSystem.connect(config);
     notice = new OutageNotice(fs, config, in.terminal().err());
-    stopHook = Thread.ofPlatform().name("close-session").unstarted(fs::close);
+    stopHook = Thread.ofPlatform().name("close-session").unstarted(this::stop);
     Runtime.getRuntime().addShutdownHook(stopHook);
   }
 
@@ -76,6 +78,21 @@ public final class Connection implements AutoCloseable {
       return 0; // no such notion here: what is made belongs to the superuser, as on any file system
       // without owners
     }
+  }
+
+  /** Sets an action for when the process is told to stop. It ends before the session is closed. */
+  public void beforeStop(Runnable action) {
+    beforeStop = action;
+  }
+
+  private void stop() {
+    beforeStop.run();
+    fs.close();
+  }
+
+  /** The namespace as the leader has it or, if {@code stale}, as any master has it. */
+  public RemoteNames names(boolean stale) {
+    return stale ? new StaleNames(new StaleReads(fs)) : files();
   }
 
   public AshlarFileSystem fs() {

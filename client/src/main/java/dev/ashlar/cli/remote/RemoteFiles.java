@@ -17,11 +17,13 @@ import java.util.List;
  * What copying and listing need of a cluster; each call as in {@link
  * dev.ashlar.client.AshlarFileSystem}. Thread-safe.
  */
-public interface RemoteFiles {
+public interface RemoteFiles extends RemoteNames {
+  @Override
   MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException;
 
   Attr lookup(long parent, String name) throws AshlarException;
 
+  @Override
   Iterator<MasterReply.Entry> list(long directory);
 
   /** The same; a directory that was removed meanwhile has no entries. */
@@ -58,6 +60,7 @@ public interface RemoteFiles {
 
   Attr symlink(long parent, String name, String target) throws AshlarException;
 
+  @Override
   String readlink(long inode) throws AshlarException;
 
   Attr setattr(long inode, AttrChange change) throws AshlarException;

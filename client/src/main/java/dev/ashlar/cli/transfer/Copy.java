@@ -112,6 +112,7 @@ public final class Copy {
   }
 
   private void leaf(String path, Attr attr, Place place) throws IOException {
+    Get.refuseSpecial(attr, path);
     if (place.holds(files, path, attr)) {
       throw new FailedException(path + " and " + place.path() + " are the same file");
     }

@@ -9,6 +9,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -131,6 +132,7 @@ public final class Get implements AutoCloseable {
         tasks.start(path, () -> link(attr, target));
       }
       case FILE -> {
+        refuseSpecial(attr, path);
         targets.take(target);
         progress.expect(1, attr.size());
         tasks.start(path, () -> file(attr, path, target, keep, typed));
@@ -339,7 +341,15 @@ public final class Get implements AutoCloseable {
     }
   }
 
+  /** A copy of a FIFO, socket or device would silently be an empty file. */
+  static void refuseSpecial(Attr attr, String path) throws IOException {
+    if (NodeType.of(attr).isSpecial()) {
+      throw new FailedException(path + " is a special file; copy it through a mount");
+    }
+  }
+
   private static void mustBeFile(Attr attr, String path) throws IOException {
+    refuseSpecial(attr, path);
     if (attr.type() != FileType.FILE) {
       throw new FailedException(
           path + " is a " + (attr.isDirectory() ? "directory" : "symbolic link") + ", not a file");

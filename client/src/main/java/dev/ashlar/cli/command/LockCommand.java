@@ -1,0 +1,161 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileLocks;
+import dev.ashlar.client.LockOwner;
+import dev.ashlar.client.Paths;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
+
+/** lock: runs a command under a cluster-wide lock. */
+public final class LockCommand implements CliCommand {
+  /** EX_TEMPFAIL. */
+  private static final int NOT_ACQUIRED = 75;
+
+  private static final int NOT_STARTED = 127;
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);
+
+  @Override
+  public String name() {
+    return "lock";
+  }
+
+  @Override
+  public String summary() {
+    return "run a command while holding a cluster-wide lock";
+  }
+
+  @Override
+  public String arguments() {
+    return "[--shared] [--timeout DURATION] REMOTE -- COMMAND [ARGUMENT...]";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Takes the lock that flock(2) takes on a mount, and creates REMOTE if it is missing.
+    COMMAND gets a number in ASHLAR_FENCING_TOKEN that grows with every grant.
+    The lock ends with COMMAND, or 15 to 20 s after the masters last heard from this process.
+    COMMAND is terminated once such a loss is known; until then only the token protects you.
+    Exit code: that of COMMAND; 75 after --timeout; 127 if COMMAND cannot be started;
+    1 if the lock was lost.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOption("s", "shared", false, "take a shared lock")
+        .addOption(
+            Opt.value(
+                "timeout",
+                "DURATION",
+                "wait at most this long for other holders (0s: not at all)"));
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of(
+        "bin/ashlar lock /backup.lock -- ./backup.sh",
+        "bin/ashlar lock --timeout 0s /cron.lock -- make report");
+  }
+
+  private record Grant(LockOwner owner, long token) {}
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    List<String> operands = in.operands(2, Integer.MAX_VALUE, "REMOTE -- COMMAND");
+    String path = Paths.normalize(Opt.remote(operands.getFirst()));
+    Duration timeout = in.duration("timeout", Duration.ofNanos(Long.MAX_VALUE));
+    try (Connection connection = Connection.open(in);
+        PosixFileSystem posix = new PosixFileSystem(connection.fs());
+        ChildProcess child = new ChildProcess()) {
+      connection.beforeStop(child::close);
+      Grant grant = acquire(connection.fs(), posix.locks(), path, !in.has("s"), timeout);
+      if (grant == null) {
+        return report(in, path + " is locked by another process", NOT_ACQUIRED);
+      }
+      Process process;
+      try {
+        process =
+            child.start(
+                operands.subList(1, operands.size()),
+                Map.of("ASHLAR_FENCING_TOKEN", Long.toString(grant.token)));
+      } catch (IOException e) {
+        return report(in, Program.explain(e), NOT_STARTED);
+      }
+      boolean ended = false;
+      while (!ended) {
+        ended = process.waitFor(CHECK_INTERVAL);
+        if (!posix.locks().holds(grant.owner) && !child.isClosed()) {
+          throw new FailedException(
+              "The lock on "
+                  + path
+                  + " was lost while the command ran, because the masters did not hear from this process in time");
+        }
+      }
+      return process.exitValue();
+    }
+  }
+
+  private static int report(Invocation in, String message, int exitCode) {
+    in.terminal().err().println("ashlar lock: " + Terminal.harmless(message));
+    return exitCode;
+  }
+
+  /** Starts over if the previous holder removed or replaced the file. Null after the timeout. */
+  private static @Nullable Grant acquire(
+      AshlarFileSystem fs, FileLocks locks, String path, boolean exclusive, Duration timeout)
+      throws AshlarException {
+    long startNs = System.nanoTime();
+    while (true) {
+      LockOwner owner =
+          new LockOwner(
+              findOrCreate(fs, path), LockOwner.Kind.FLOCK, 0, (int) ProcessHandle.current().pid());
+      OptionalLong token =
+          locks.tryLock(
+              owner, 0, FileLocks.END, exclusive, timeout.minusNanos(System.nanoTime() - startNs));
+      if (token.isEmpty()) {
+        return null;
+      }
+      if (findOrCreate(fs, path) == owner.inode()) {
+        return new Grant(owner, token.getAsLong());
+      }
+      locks.unlock(owner, 0, FileLocks.END);
+    }
+  }
+
+  private static long findOrCreate(AshlarFileSystem fs, String path) throws AshlarException {
+    try {
+      return fs.resolve(path).attr().inode();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+    try {
+      return fs.mknod(fs.resolve(Paths.parent(path)).attr().inode(), Paths.name(path), 0644, "")
+          .inode();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS) {
+        throw e;
+      }
+      return fs.resolve(path).attr().inode();
+    }
+  }
+}

@@ -1,0 +1,24 @@
+package dev.ashlar.cli.remote;
+
+import dev.ashlar.client.StaleReads;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.Iterator;
+
+/** {@link RemoteNames} from any master. */
+record StaleNames(StaleReads reads) implements RemoteNames {
+  @Override
+  public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {
+    return reads.resolve(path, followLast);
+  }
+
+  @Override
+  public Iterator<MasterReply.Entry> list(long directory) {
+    return reads.list(directory);
+  }
+
+  @Override
+  public String readlink(long inode) throws AshlarException {
+    return reads.readlink(inode);
+  }
+}
