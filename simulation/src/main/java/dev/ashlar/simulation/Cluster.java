@@ -101,6 +101,7 @@ final class Cluster {
             .withMasterDeadline(Duration.ofSeconds(20))
             .withBlockTimeout(Duration.ofSeconds(10))
             .withMemoryBytes(16 << 20);
+    SharingWorkload sharing = new SharingWorkload();
     for (int i = 1; i <= plan.clients(); i++) {
       List<BiConsumer<AshlarFileSystem, SimWorld>> works = new ArrayList<>();
       for (String part : List.of("", "b")) {
@@ -108,6 +109,13 @@ final class Cluster {
         Workload load = new Workload("c" + i + part, model, plan.policies(), chance, counts);
         loads.add(load);
         works.add(load::run);
+      }
+      if (plan.seed() % 4 == 0) {
+        Workload load =
+            new Workload(
+                "c" + i + "s", model, plan.policies(), new Random(plan.seed() + i), counts);
+        loads.add(load);
+        works.add((fs, world) -> load.share(sharing, fs, world));
       }
       // Half of them pack even a file that comes alone.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);

@@ -5,6 +5,7 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
@@ -77,6 +78,23 @@ final class Workload {
         busy = true;
         step(fs, world, root);
         busy = false;
+      }
+    }
+  }
+
+  /** Like {@link #run}, for a thread that only works on files shared with POSIX semantics. */
+  void share(SharingWorkload sharing, AshlarFileSystem fs, SimWorld world) {
+    PosixFileSystem posix = new PosixFileSystem(fs);
+    while (true) {
+      busy = false;
+      pause(world, random.nextInt(2_000_000_000));
+      if (!resting) {
+        busy = true;
+        try {
+          sharing.step(posix, world);
+        } catch (AshlarException e) {
+          note(world, "share", e);
+        }
       }
     }
   }
