@@ -187,10 +187,10 @@ class PosixFilesTest {
   private void interruptAt(Class<?> request, Executable call) {
     Thread caller = Thread.currentThread();
     CompletableFuture<Boolean> gaveUp = new CompletableFuture<>();
-    wireOfA.once(
-        request,
-        (_, forward) ->
-            forward
+    wireOfA.intercept((sent, forward) ->
+        gaveUp.isDone() || !request.isInstance(sent)
+            ? forward.get()
+            : forward
                 .get()
                 .thenCompose(reply -> {
                   caller.interrupt();

@@ -319,6 +319,9 @@ public final class MasterClient implements AutoCloseable {
           open |=
               request instanceof MasterRequest.Submit
                   && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
+          if (e.code() == ErrorCode.TIMEOUT && Thread.currentThread().isInterrupted()) {
+            throw e; // the master is not at fault, so other requests stay with it
+          }
           lastFailure = e;
           switch (e.code()) {
             case NOT_LEADER -> outages.failed("the masters have no leader");
