@@ -360,8 +360,8 @@ class PosixFilesTest {
     assertTrue(b.locks().tryLock(owner(dir), 0, END, true, LIMIT).isPresent());
     interruptAt(PosixRequest.TestLock.class, () -> a.locks().lock(owner(dir), 0, END, true));
     interruptAt(PosixCommand.CreateHeld.class, () -> create(a, "f"));
-    try (OpenFile first = create(a, "f");
-        OpenFile second = create(b, "f")) {
+    OpenFile first = create(a, "f");
+    try (OpenFile second = create(b, "f")) {
       interruptAt(
           PosixCommand.CommitSmallFiles.class,
           () -> {
