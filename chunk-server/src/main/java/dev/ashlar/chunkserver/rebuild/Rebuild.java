@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.rpc.PayloadPool;
@@ -89,6 +90,9 @@ public final class Rebuild {
     if (found == Found.GOOD) {
       return 0;
     }
+    if (found == Found.NOTHING && copyOriginal()) {
+      return plan.length();
+    }
     open();
     if (found == Found.WRONG) {
       return replace();
@@ -100,6 +104,33 @@ public final class Rebuild {
     } catch (AshlarException e) {
       dropStaged(e);
       throw e;
+    }
+  }
+
+  /**
+   * Copies a block that is only being moved, which reads one block instead of k. Returns false if
+   * it has to be decoded.
+   */
+  private boolean copyOriginal() throws AshlarException {
+    BlockPlace place = plan.place(plan.task().block().index());
+    if (!place.exists() || place.disk() == plan.task().disk()) {
+      return false;
+    }
+    dropStaged();
+    try (BlockOutput out = new BlockOutput(plan, disk, wait)) {
+      Source original = sources.original();
+      for (long offset = 0; offset < plan.length(); offset += rangeBytes) {
+        int length = (int) Math.min(rangeBytes, plan.length() - offset);
+        pause.take(2L * length);
+        try (RangeRead range = new RangeRead(plan, peers, wait, offset, length)) {
+          ByteBuffer bytes = range.take(original);
+          out.add(PayloadPool.buffer(length).writeBytes(bytes));
+        }
+      }
+      return true;
+    } catch (AshlarException e) {
+      dropStaged(e);
+      return false; // decoding reports the error if it is not the original's
     }
   }
 

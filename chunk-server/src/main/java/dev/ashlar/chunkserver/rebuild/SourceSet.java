@@ -94,13 +94,19 @@ final class SourceSet {
     int own = plan.task().block().index();
     if (plan.place(own).exists()) {
       try {
-        all.add(prove(own, wait.on(ask(own))));
+        all.add(original());
       } catch (AshlarException e) {
         failures.add("the old copy (" + e.getMessage() + ")"); // the others may do
       }
     }
     all.addAll(proven);
     return all;
+  }
+
+  /** The block itself at its old place, verified against the committed root. */
+  Source original() throws AshlarException {
+    int own = plan.task().block().index();
+    return prove(own, wait.on(ask(own)));
   }
 
   private CompletableFuture<BlockInfo> ask(int i) {

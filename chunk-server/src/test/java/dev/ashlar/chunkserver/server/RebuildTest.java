@@ -313,6 +313,27 @@ class RebuildTest {
     stored.assertRebuilt(2);
   }
 
+  @Test
+  void aMovedBlockIsCopiedWithoutReadingTheOthers() throws Exception {
+    Stored stored = new Stored("rs-4-2", 1_000_000);
+    stored.drop(stored.firstSource(0));
+    assertEquals("", stored.rebuild(0, stored.places, stored.chunk.roots).outcome());
+    stored.assertRebuilt(0);
+    assertTrue(f.master.allBad().isEmpty(), "decoding would have reported the dropped source");
+  }
+
+  @Test
+  void aMovedBlockIsDecodedIfItsOriginalIsDamaged() throws Exception {
+    Stored stored = new Stored("rs-2-1", 5_000_000);
+    int at = 130 * BlockLayout.SLICE_BYTES;
+    Damage.flipBit(
+        f.disk("sources", 0),
+        Arrays.copyOfRange(stored.chunk.blocks[0], at, at + BlockLayout.SLICE_BYTES),
+        4_000);
+    assertEquals("", stored.rebuild(0, stored.places, stored.chunk.roots).outcome());
+    stored.assertRebuilt(0);
+  }
+
   /** It lies on a disk that is to be left, and the others can be read no more. */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-3-2"})
