@@ -36,8 +36,8 @@ public final class DfCommand implements CliCommand {
     return
 """
 'raw' counts bytes on the disks, including redundancy. 'files' counts file data: its free space
-is the amount that fits under the cluster's policy with full redundancy and an even spread
-over hosts. 'used' is Ashlar's own data, and 'size' is used plus free.
+is the amount that fits under the cluster's policy with full redundancy and without giving
+up the tolerance of a host loss. 'used' is Ashlar's own data, and 'size' is used plus free.
 """;
   }
 

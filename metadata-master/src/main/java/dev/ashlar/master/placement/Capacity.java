@@ -7,18 +7,21 @@ import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.LongFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /**
  * The figures of {@code df}. Free space for files is the amount that fits with full redundancy and
- * the most even {@link Spread}. Disks on one file system count its free space once, and data of
- * other programs is neither used space nor capacity.
+ * without giving up the tolerance of a host or domain loss. Disks on one file system count its free
+ * space once, and data of other programs is neither used space nor capacity.
  */
 final class Capacity {
   private final Topology topology;
@@ -72,13 +75,38 @@ final class Capacity {
         cluster.policy());
   }
 
-  /** Finds, by bisection, the most bytes that every block position of the policy can grow by. */
+  /**
+   * Writes go on without full hosts if the same losses are survived, so the hosts with the least
+   * space are left out in turn.
+   */
   private long usableFree(Policy policy, List<Long> targets) {
     if (targets.size() < policy.minimumBlocks() || topology.disks().size() < policy.width()) {
       return 0;
     }
     int width = Math.min(policy.width(), targets.size()); // writes continue while servers are away
-    Spread spread = Spread.best(topology, targets, width);
+    Spread even = Spread.best(topology, targets, width);
+    List<Long> remaining = new ArrayList<>(targets);
+    remaining.removeIf(d -> pool(List.of(d)).takes(1) == 0);
+    List<List<Long>> fullestHosts =
+        partition(remaining, topology::host).stream()
+            .sorted(Comparator.comparingLong(host -> pool(host).takes(Long.MAX_VALUE)))
+            .limit(width)
+            .toList();
+    long most = 0;
+    for (List<Long> host : fullestHosts) {
+      Spread spread = Spread.best(topology, remaining, width);
+      if (!spread.keepsToleranceOf(even, policy)
+          || pool(remaining).takes(Long.MAX_VALUE) / width <= most) {
+        break;
+      }
+      most = Math.max(most, bytesPerPosition(remaining, width, spread));
+      remaining.removeAll(Set.copyOf(host));
+    }
+    return most * policy.k();
+  }
+
+  /** Finds, by bisection, the most bytes that each of {@code width} block positions can grow by. */
+  private long bytesPerPosition(List<Long> targets, int width, Spread spread) {
     Pool all = pool(targets);
     List<List<Pool>> domains =
         partition(targets, topology::domain).stream()
@@ -101,7 +129,7 @@ final class Capacity {
         high = bytes - 1;
       }
     }
-    return low * policy.k();
+    return low;
   }
 
   /** Some disks, grouped by file system. */

@@ -46,6 +46,7 @@ public final class MovePlanner {
   private final ClusterView view;
   private final DiskLoads loads;
   private final MoveBatch batch;
+  private final List<Long> inService;
   private final Map<Long, String> blockedDrains = new TreeMap<>();
   private final Map<Integer, Spread> bestByWidth = new HashMap<>();
   private long unevenBlocks;
@@ -58,6 +59,7 @@ public final class MovePlanner {
     topology = placement.topology();
     view = placement.view();
     loads = placement.loads();
+    inService = placement.inService();
     batch = new MoveBatch(loads, incoming, maxCommands);
   }
 
@@ -134,7 +136,7 @@ public final class MovePlanner {
   }
 
   private String obstacle(GroupRow group, Set<Long> leaving) {
-    long remaining = staying().stream().filter(d -> !leaving.contains(d)).count();
+    long remaining = inService.stream().filter(d -> !leaving.contains(d)).count();
     return remaining < group.members().length
         ? "policy "
             + group.policy()
@@ -144,12 +146,6 @@ public final class MovePlanner {
             + remaining
             + " others are in service"
         : "the other disks do not have enough free space";
-  }
-
-  private List<Long> staying() {
-    return topology.disks().keySet().stream()
-        .filter(d -> view.disk(d).health().readable() && !topology.lifecycle().draining(d))
-        .toList();
   }
 
   /** Moves the most crowded slot of a group that has a better place. */
@@ -188,7 +184,7 @@ public final class MovePlanner {
     if (!moving && !crowded.isEmpty() && topology.countsOf(group).chunks() > 0) {
       Spread best =
           bestByWidth.computeIfAbsent(
-              group.members().length, width -> Spread.best(topology, staying(), width));
+              group.members().length, width -> Spread.best(topology, inService, width));
       boolean available =
           Arrays.stream(group.members()).allMatch(d -> view.disk(d).health().readable());
       unevenWithoutSpace += available && Spread.of(topology, group).worseThan(best) ? 1 : 0;

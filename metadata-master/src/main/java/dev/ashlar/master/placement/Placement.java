@@ -2,7 +2,6 @@ package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -16,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -127,12 +127,39 @@ public final class Placement {
     for (GroupRow g : topology.groups().values()) {
       if (g.policy().equals(name)) {
         Choice c = choice(g);
-        if (c.usable >= policy.minimumBlocks()) {
+        if (c.usable >= policy.minimumBlocks() && !outOfSpace(c)) {
           writable.add(c);
         }
       }
     }
     return writable;
+  }
+
+  /**
+   * Where blocks share domains, skipping a full disk would cost the tolerance of a host loss for
+   * good.
+   */
+  private boolean outOfSpace(Choice c) {
+    return !c.whole()
+        && c.spread.perDomain() > 1
+        && IntStream.range(0, c.group.members().length)
+            .mapToObj(i -> view.disk(c.group.target(i)))
+            .anyMatch(d -> d.health().readable() && !d.writable());
+  }
+
+  /**
+   * Whether the disks with free space allow a group that survives the same losses as one on all
+   * disks in service.
+   */
+  private boolean spaceOnEnoughHosts(Policy policy) {
+    return Spread.best(
+            topology, loads().eligible().stream().map(d -> d.id).toList(), policy.width())
+        .keepsToleranceOf(Spread.best(topology, inService(), policy.width()), policy);
+  }
+
+  /** Disks that are readable and not draining. */
+  List<Long> inService() {
+    return expectedDisks().stream().filter(d -> view.disk(d).health().readable()).toList();
   }
 
   private Choice choice(GroupRow g) {
@@ -169,12 +196,15 @@ public final class Placement {
 
   private AshlarException nowhere(Policy policy) {
     int registered = topology.disks().size();
-    long inService = 0;
-    for (DiskRow d : topology.disks().values()) {
-      inService +=
-          view.disk(d.id()).health().readable() && !topology.lifecycle().draining(d.id()) ? 1 : 0;
-    }
+    int inService = inService().size();
     int writable = loads().eligible().size();
+    if (writable >= policy.width() && !spaceOnEnoughHosts(policy)) {
+      return new AshlarException(
+          ErrorCode.NO_SPACE,
+          "Too few hosts or domains have free space for policy "
+              + policy
+              + " to survive the loss of one: add disks to the full hosts or delete files");
+    }
     if (writable >= policy.width()) {
       return new AshlarException(
           ErrorCode.RETRY, "Placement groups for policy " + policy + " are being created");
@@ -217,7 +247,7 @@ public final class Placement {
   /** The same with another limit on the number of commands. */
   public List<LogCommand.CreateGroup> missingGroups(Policy policy, boolean urgent, int limit) {
     int disks = loads().eligible().size();
-    if (disks < policy.width()) {
+    if (disks < policy.width() || !spaceOnEnoughHosts(policy)) {
       return List.of();
     }
     String name = policy.toString();
@@ -233,7 +263,13 @@ public final class Placement {
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     while (groups.size() < count) {
       long[] members = form(name, policy.width(), topology.cluster().nextGroup() + groups.size());
-      if (!required && Spread.of(topology, members).worseThan(even)) {
+      Spread spread = Spread.of(topology, members);
+      boolean tolerable =
+          useful
+              && groups.isEmpty()
+              && spread.keepsToleranceOf(even, policy)
+              && !Spread.best(topology, inService(), policy.width()).worseThan(even);
+      if (!required && !tolerable && spread.worseThan(even)) {
         break; // wait for absent servers or for free space
       }
       groups.add(new LogCommand.CreateGroup(name, members));

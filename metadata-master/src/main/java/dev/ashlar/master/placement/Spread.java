@@ -1,6 +1,7 @@
 package dev.ashlar.master.placement;
 
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.Policy;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
@@ -63,6 +64,12 @@ public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
               perDomain, hosts.values().stream().mapToInt(disks -> Math.min(disks, perHost)).sum());
     }
     return positions;
+  }
+
+  /** Whether this spread survives the loss of a domain, and of a host, if the other one does. */
+  boolean keepsToleranceOf(Spread other, Policy policy) {
+    return (perDomain <= policy.m() || other.perDomain > policy.m())
+        && (perHost <= policy.m() || other.perHost > policy.m());
   }
 
   public boolean worseThan(Spread other) {

@@ -1,16 +1,19 @@
 package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterReply;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The figures of df, compared with what can be written. */
 final class CapacityTest {
@@ -69,5 +72,46 @@ final class CapacityTest {
   void nothingFitsOnFewerDisksThanThePolicyNeeds() {
     PlannedCluster c = PlannedCluster.of("rs-6-3", 2, 4);
     assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {4, 6})
+  void aFullHostStopsWritesInsteadOfEndingHostTolerance(int disksEach) {
+    PlannedCluster c = new PlannedCluster("rs-6-3");
+    c.addDisks("h1", "", disksEach, 2_000 * MIB);
+    c.addDisks("h2", "", disksEach, 2_000 * MIB);
+    c.addDisks("h3", "", disksEach, 100 * MIB);
+    AshlarException full =
+        assertThrows(
+            AshlarException.class,
+            () -> {
+              for (int i = 0; i < 30; i++) {
+                c.settle();
+                c.write(1);
+              }
+            });
+    assertEquals(ErrorCode.NO_SPACE, full.code());
+    assertEquals(0, c.settle().totals().degraded());
+    assertEquals(3, c.mostBlocksOnOneHost());
+    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+  }
+
+  @Test
+  void aSmallHostThatIsNotNeededDoesNotLimitTheCluster() throws AshlarException {
+    PlannedCluster c = new PlannedCluster("rs-6-3");
+    for (int h = 0; h < 4; h++) {
+      c.addDisks("h" + h, "", 3, 400 * MIB);
+    }
+    c.addDisks("small", "", 1, 50 * MIB);
+    c.settle();
+    long chunks = c.topology().space(c.view()).usableFreeBytes() / c.world.policy.chunkBytes();
+    assertEquals(62, chunks, "12 disks with 376 MiB, in chunks of 72 MiB");
+    long fitting = chunks - 1; // the last free blocks may lie on too few disks for one more chunk
+    for (int i = 0; i < fitting; i++) {
+      c.write(1);
+      c.settle();
+    }
+    assertEquals(fitting, c.settle().totals().whole());
+    assertEquals(3, c.mostBlocksOnOneHost());
   }
 }
