@@ -259,14 +259,17 @@ public final class Placement {
     boolean useful =
         writable.stream().noneMatch(Choice::whole)
             && existing < MAX_GROUP_FACTOR * wanted(policy, topology.disks().size());
-    long count = Math.clamp(wanted(policy, disks) - existing, required || useful ? 1 : 0, limit);
+    // If full disks block every group, a single new one would take all writes and fill its disks
+    // unevenly, in slots too large to move.
+    boolean blockedByFullDisks = useful && disks < inService().size() && disks > policy.width();
+    long missing = Math.max(wanted(policy, disks) - existing, blockedByFullDisks ? disks : 0);
+    long count = Math.clamp(missing, required || useful ? 1 : 0, limit);
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     while (groups.size() < count) {
       long[] members = form(name, policy.width(), topology.cluster().nextGroup() + groups.size());
       Spread spread = Spread.of(topology, members);
       boolean tolerable =
           useful
-              && groups.isEmpty()
               && spread.keepsToleranceOf(even, policy)
               && !Spread.best(topology, inService(), policy.width()).worseThan(even);
       if (!required && !tolerable && spread.worseThan(even)) {

@@ -106,12 +106,19 @@ final class CapacityTest {
     c.settle();
     long chunks = c.topology().space(c.view()).usableFreeBytes() / c.world.policy.chunkBytes();
     assertEquals(62, chunks, "12 disks with 376 MiB, in chunks of 72 MiB");
-    long fitting = chunks - 1; // the last free blocks may lie on too few disks for one more chunk
-    for (int i = 0; i < fitting; i++) {
-      c.write(1);
-      c.settle();
-    }
-    assertEquals(fitting, c.settle().totals().whole());
+    AshlarException full =
+        assertThrows(
+            AshlarException.class,
+            () -> {
+              for (int i = 0; i < 2 * chunks; i++) {
+                c.write(1);
+                c.settle();
+              }
+            });
+    assertEquals(ErrorCode.NO_SPACE, full.code());
+    long stored = c.settle().totals().whole();
+    // The rebalancer leaves differences of up to 8 % between disks.
+    assertTrue(stored >= 0.92 * chunks, () -> stored + " chunks fit");
     assertEquals(3, c.mostBlocksOnOneHost());
   }
 }
