@@ -8,8 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -31,17 +31,19 @@ class PlantsTest {
     assertEquals(List.of(), stale);
   }
 
-  /** The table under "Do the tests notice?" says for each bug what noticed it. */
   @Test
-  void theTableHasEveryPatchAndNoOther() throws IOException {
-    String page = Files.readString(Path.of("..", "docs", "TESTING.md"));
-    Pattern row = Pattern.compile("^\\| `([^`]+)` \\|", Pattern.MULTILINE);
-    String table = page.substring(page.indexOf("| patch | bug |"));
-    assertEquals(
-        patches().stream()
-            .map(p -> p.getFileName().toString().replace(".patch", ""))
-            .collect(Collectors.joining("\n")),
-        row.matcher(table).results().map(r -> r.group(1)).collect(Collectors.joining("\n")));
+  void everyPatchNamesAnExistingTest() throws IOException {
+    for (Path patch : patches()) {
+      String header = Files.readAllLines(patch).get(1);
+      Matcher test = Pattern.compile("caught by: test (\\S+) (\\w+)").matcher(header);
+      if (!test.find()) {
+        assertTrue(header.startsWith("# caught by: simulate"), patch::toString);
+        continue;
+      }
+      try (Stream<Path> sources = Files.walk(Path.of("..", test.group(1), "src", "test"))) {
+        assertTrue(sources.anyMatch(p -> p.endsWith(test.group(2) + ".java")), patch::toString);
+      }
+    }
   }
 
   private static List<Path> patches() throws IOException {
