@@ -9,8 +9,8 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
 
 /**
- * Dependencies between the rooms point one way (docs/ARCHITECTURE.md, "Rooms"). Think twice before
- * loosening a rule.
+ * Dependencies between the rooms point one way (docs/CONTRIBUTING.md). Think twice before loosening
+ * a rule.
  */
 @AnalyzeClasses(packages = "dev.ashlar", importOptions = ImportOption.DoNotIncludeTests.class)
 class LayeringTest {

@@ -9,7 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Where a local cluster keeps everything; see docs/OPERATIONS.md. */
+/** Where a local cluster keeps everything; see docs/GETTING-STARTED.md. */
 record ClusterDirectory(Path root) {
   static final String DEFAULT = "ashlar-data";
 

@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
  *
  * @param masterNames in the order of their ports
  * @param processes whether every server is a process of its own, rather than all in one
- * @param port where the first master takes clients; the others follow, see docs/ARCHITECTURE.md
+ * @param port where the first master takes clients; the others follow, see docs/GETTING-STARTED.md
  * @param downAfter silence after which a server counts as lost
  * @param each what all chunk servers share
  * @param formed whether the masters were all up once: from then on a master with an empty directory

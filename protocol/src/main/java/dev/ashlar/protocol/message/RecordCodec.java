@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 
 /**
  * The one encoding of every record, on the wire and on disk, derived from its components (see
- * docs/FORMATS.md). A record is its length and its components in order. Components may be boolean,
+ * docs/PROTOCOL.md). A record is its length and its components in order. Components may be boolean,
  * int, long, String, byte[], int[], long[], enums, records, sealed interfaces of records with
  * {@link Tag}s, Lists of these, and {@code @Nullable} ones.
  *

@@ -1,30 +1,27 @@
 package dev.ashlar.protocol.message;
 
-import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.testing.RandomRecords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The page of formats lists every tag: so none is ever renumbered or used again by accident. */
+/** Every wire tag is registered, so that none is renumbered or reused by accident. */
 class FormatsTest {
   @Test
-  void everyTagIsInThePageOfFormats() throws IOException {
-    String page = Files.readString(Path.of("..", "docs", "FORMATS.md"));
-    for (Class<?> sealedType : List.of(Message.class, Command.class, MasterReply.Task.class)) {
-      for (Class<?> type : RandomRecords.members(sealedType)) {
-        String entry = type.getAnnotation(Tag.class).value() + " " + type.getSimpleName();
-        assertTrue(
-            Pattern.compile("[ ,]" + entry + "(,|\n)").matcher(page).find(),
-            () ->
-                "docs/FORMATS.md does not list '"
-                    + entry
-                    + "': add it under Tags; never change a number");
+  void everyTagIsRegistered() throws IOException {
+    List<String> unregistered = new ArrayList<>();
+    for (Class<?> family : List.of(Message.class, Command.class, MasterReply.Task.class)) {
+      for (Class<?> type : RandomRecords.members(family)) {
+        int tag = type.getAnnotation(Tag.class).value();
+        unregistered.add(family.getSimpleName() + " " + tag + " " + type.getSimpleName());
       }
     }
+    unregistered.removeAll(Files.readAllLines(Path.of("..", "docs", "tags.txt")));
+    assertEquals(List.of(), unregistered, "Add new tags to docs/tags.txt; never change a number");
   }
 }
