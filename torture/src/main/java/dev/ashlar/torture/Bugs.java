@@ -14,7 +14,8 @@ public final class Bugs {
   private static final Pattern BUG =
       Pattern.compile(
           "met a bug|failed to handle|cannot be encoded|unexpected failure|failed after an answer"
-              + "|goes on after an error|Exception in thread");
+              + "|: internal error|failed unexpectedly|unexpected error"
+              + "|continues after an error|Exception in thread");
 
   /** A disk that fails under mapped memory, or memory that runs out, is none. */
   private static final Pattern OF_MACHINE =
