@@ -7,10 +7,16 @@
     <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId></dependency>
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-server</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>
     <!-- Masters in tests wait more than they work. Processes, since the library's hooks for tests are global. -->
-    <plugin><artifactId>maven-surefire-plugin</artifactId><configuration><forkCount>2</forkCount></configuration></plugin>
+    <plugin><artifactId>maven-surefire-plugin</artifactId><configuration>
+      <forkCount>2</forkCount>
+      <systemPropertyVariables>
+        <java.util.logging.config.file>${project.build.testOutputDirectory}/logging.properties</java.util.logging.config.file>
+      </systemPropertyVariables>
+    </configuration></plugin>
   </plugins></build>
 </project>
