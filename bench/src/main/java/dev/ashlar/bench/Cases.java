@@ -159,7 +159,7 @@ final class Cases {
     Path target = settings.dir().resolveSibling("ashlar-bench-got");
     largeByCommand("get by command, to a file", "get", "/big", target.toString());
     if (Files.mismatch(source, target) >= 0) {
-      throw new IOException("What was read is not what was written");
+      throw new IOException("The data read differs from the data written");
     }
     Files.delete(target);
     getInProcess("get in process", settings.repeat());
@@ -397,7 +397,7 @@ final class Cases {
         }
         rates.add(now.rebuild().bytesPerSecond() / 1e6);
         if (System.nanoTime() - start > 300e9) {
-          throw new IOException("Not whole again after 300 s");
+          throw new IOException("Redundancy was not restored after 300 s");
         }
         java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
       }

@@ -137,7 +137,7 @@ final class MachineCase {
         send(file, to);
       }
       if (!receiver.join(PATIENCE)) {
-        throw new IOException("The end of what was sent over loopback did not come");
+        throw new IOException("The loopback transfer ended early");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -50,7 +50,7 @@ record Usage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
             fields.length > FLUSHES ? Long.parseLong(fields[FLUSHES]) : 0);
       } catch (IOException | UnsupportedOperationException e) {
         // Not Linux, or no rights: the other figures are worth having without.
-        System.err.println("What goes to the disk is not counted: " + e.getMessage());
+        System.err.println("Cannot count disk writes: " + e.getMessage());
         return NONE;
       }
     }
@@ -96,7 +96,7 @@ record Usage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
         }
       }
     } catch (IOException e) {
-      System.err.println("What goes over the wire is not counted: " + e.getMessage());
+      System.err.println("Cannot count network traffic: " + e.getMessage());
     }
     return 0;
   }

@@ -60,7 +60,7 @@ final class DemoCommand implements CliCommand {
       throw new FailedException(
           "The demo needs 3 GiB in "
               + dir.getParent()
-              + ": make room, or name another place with ASHLAR_JAVA_OPTS=-Djava.io.tmpdir=DIR");
+              + ": free some space, or choose another directory with ASHLAR_JAVA_OPTS=-Djava.io.tmpdir=DIR");
     }
     DemoCluster cluster = new DemoCluster(dir, in.has("keep"));
     Thread cleaner = Thread.ofPlatform().name("clean-up").unstarted(cluster::clean);

@@ -107,7 +107,7 @@ public final class LmdbFile implements AutoCloseable {
         main,
         (key, value, table) -> {
           if (!table || value.length != DB_BYTES) {
-            throw new Damaged("an entry that is no table lies among the tables of " + file);
+            throw new Damaged("an ordinary entry appears among the tables of " + file);
           }
           String name = new String(key, StandardCharsets.UTF_8);
           walk(

@@ -75,7 +75,7 @@ public final class MastersCommand implements CliCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     List<String> operands =
-        in.operands(1, Integer.MAX_VALUE, "what to do: add, remove, replace, transfer or snapshot");
+        in.operands(1, Integer.MAX_VALUE, "an action: add, remove, replace, transfer or snapshot");
     Action action =
         ACTIONS.stream()
             .filter(a -> a.word.equals(operands.getFirst()))

@@ -16,7 +16,6 @@ import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
-import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -253,7 +252,10 @@ final class Healing {
 
   private void fail(RebuildTask t, String why) {
     LOG.debug(
-        "Rebuilding {} on disk {} failed, will retry: {}", t.block(), DiskName.id(t.disk()), why);
+        "Rebuilding {} on disk {} failed, will retry: {}",
+        t.block(),
+        DiskNames.of(metadata.topology(), t.disk()),
+        why);
     synchronized (this) {
       busy.remove(t.block());
       Failure before = failed.get(t.block());

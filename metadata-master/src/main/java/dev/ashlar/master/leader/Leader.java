@@ -215,7 +215,7 @@ public final class Leader {
     try {
       duty.run();
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("The leader met a bug while it was to {}; it will try again", what, e);
+      LOG.error("Leader task '{}' failed unexpectedly, will retry", what, e);
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
@@ -158,17 +159,15 @@ public final class Reports {
     j.delete().forEach(b -> recount.doubt(r.disk(), b));
     if (!j.wrong().isEmpty()) {
       LOG.warn(
-          "Disk {} of {} has {} blocks with wrong checksums; rebuilding them",
-          Long.toHexString(r.disk()),
-          r.server(),
+          "Disk {} has {} blocks with wrong checksums; rebuilding them",
+          DiskNames.of(metadata.topology(), r.disk()),
           j.wrong().size());
       var _ = metadata.propose(new LogCommand.BlocksMissing(on(r, j.wrong())));
     }
     if (!j.delete().isEmpty()) {
       LOG.info(
-          "Disk {} of {} has {} unreferenced blocks",
-          Long.toHexString(r.disk()),
-          r.server(),
+          "Disk {} has {} unreferenced blocks",
+          DiskNames.of(metadata.topology(), r.disk()),
           j.delete().size());
     }
     verify(r.disk(), j.absent());

@@ -55,7 +55,7 @@ public final class PeerRpcType implements RpcType {
       try {
         return new PeerRpc(server, type, self);
       } catch (IOException e) {
-        throw new UncheckedIOException("No socket can be made for the Raft port", e);
+        throw new UncheckedIOException("Cannot create a socket for the Raft port", e);
       }
     }
 

@@ -375,7 +375,7 @@ final class Front implements RpcHandler {
   private static AshlarException undecided(AshlarException e) {
     return e.code() == ErrorCode.NOT_LEADER
         ? new AshlarException(
-            ErrorCode.RETRY, "The leader changed while the command was under way", e)
+            ErrorCode.RETRY, "The leader changed while the command was in progress", e)
         : e;
   }
 
@@ -387,7 +387,7 @@ final class Front implements RpcHandler {
     try {
       pools.admin().execute(() -> finish(r, work, node));
     } catch (RejectedExecutionException e) {
-      r.fail(ErrorCode.RETRY, "Another administrative action is under way");
+      r.fail(ErrorCode.RETRY, "Another administrative action is in progress");
     }
   }
 

@@ -46,7 +46,7 @@ final class MasterClient implements AutoCloseable {
         return i;
       }
       throw new AshlarException(
-          ErrorCode.INTERNAL, "The master at " + address + " did not say who it is");
+          ErrorCode.INTERNAL, "The master at " + address + " did not identify itself");
     }
   }
 

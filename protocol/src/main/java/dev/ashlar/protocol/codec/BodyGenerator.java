@@ -73,7 +73,7 @@ final class BodyGenerator {
 
   static RecordBody generate(Class<?> type) {
     if (!type.isRecord()) {
-      throw new IllegalArgumentException(type.getName() + " is no record: it has no encoding");
+      throw new IllegalArgumentException(type.getName() + " is not a record and has no encoding");
     }
     BodyGenerator generator = new BodyGenerator(type);
     try {

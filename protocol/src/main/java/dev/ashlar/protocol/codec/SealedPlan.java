@@ -77,7 +77,7 @@ final class SealedPlan {
       } else if (each.isSealed()) {
         collect(each, records);
       } else {
-        throw new IllegalArgumentException(each.getName() + " is no record: it has no encoding");
+        throw new IllegalArgumentException(each.getName() + " is not a record and has no encoding");
       }
     }
   }

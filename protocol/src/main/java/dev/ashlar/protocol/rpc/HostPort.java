@@ -26,7 +26,7 @@ record HostPort(String host, int port) {
     }
     if (host.isEmpty() || port < 1 || port > 0xFFFF) {
       throw new IllegalArgumentException(
-          "'" + text + "' is no address: use host:port, as in 10.0.0.1:7420");
+          "'" + text + "' is not an address: use host:port, as in 10.0.0.1:7420");
     }
     return new HostPort(host, port);
   }

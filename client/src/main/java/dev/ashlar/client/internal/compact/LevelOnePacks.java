@@ -110,8 +110,7 @@ final class LevelOnePacks {
         ByteBuffer bytes = ByteBuffer.allocate((int) file.length());
         if (reader.read(file.offset(), bytes) != file.length()) {
           throw new AshlarException(
-              ErrorCode.INTERNAL,
-              "File " + file.inode() + " is said to lie outside of its pack " + pack);
+              ErrorCode.INTERNAL, "File " + file.inode() + " is outside its pack " + pack);
         }
         long at = target.writer().size();
         target.writer().write(bytes.flip());

@@ -392,7 +392,7 @@ final class RangeRead {
       slot = recovery[block];
     }
     if (slot == null) {
-      throw new IllegalStateException("Block " + block + " is no part of the range");
+      throw new IllegalStateException("Block " + block + " is outside the range");
     }
     ByteBuf bytes = here(slot);
     return new ByteBufRange(bytes, bytes.readerIndex() + (int) (offset - slot.from()), length);

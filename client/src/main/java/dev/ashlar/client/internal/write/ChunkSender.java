@@ -173,7 +173,7 @@ final class ChunkSender implements AutoCloseable {
         giveUp(
             chunk,
             late,
-            "was given up: it took over "
+            "timed out after "
                 + (now - late.sentAtNs()) / 1_000_000
                 + " ms while the other servers had finished",
             true);

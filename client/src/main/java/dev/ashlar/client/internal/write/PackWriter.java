@@ -168,9 +168,9 @@ final class PackWriter {
     if (reply.outcomes().size() != files.size()) {
       throw new AshlarException(
           ErrorCode.INTERNAL,
-          "The master told the outcome of "
+          "The master reported the outcome of "
               + reply.outcomes().size()
-              + " files, but was asked to make "
+              + " files, but was asked to create "
               + files.size());
     }
     return reply;

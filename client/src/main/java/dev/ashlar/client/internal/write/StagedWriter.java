@@ -140,7 +140,7 @@ public final class StagedWriter implements FileWriter {
               ErrorCode.CONFLICT,
               "Too many disks that took "
                   + name
-                  + " were lost or replaced before it was whole: write it again",
+                  + " were lost or replaced before it was complete: write it again",
               e)
           : e;
     }
