@@ -66,7 +66,11 @@ public final class OverwriteWorker extends CheckedClient {
       create();
     } else if (++steps > STEPS_PER_FILE) {
       release();
+      compare(name, 0, committed, readAll(inode));
       inode = 0;
+      if (random.nextInt(8) > 0) {
+        delete(name); // every file that the final stage destroys takes seconds to fail
+      }
     } else if (open == null) {
       handle = files.open(inode, OpenMode.WRITE);
     } else {
@@ -89,6 +93,12 @@ public final class OverwriteWorker extends CheckedClient {
         default -> write(open);
       }
     }
+  }
+
+  private void delete(String victim) throws AshlarException {
+    allow(victim, ABSENT);
+    files.unlink(directory(), victim);
+    allowed.remove(victim);
   }
 
   /** Half of the files start as a clone, so that both sides of shared data get overwritten. */
@@ -158,10 +168,7 @@ public final class OverwriteWorker extends CheckedClient {
   private void cloneFile() throws AshlarException {
     long directory = directory();
     if (clones.size() == MAX_CLONES) {
-      String victim = clones.remove(random.nextInt(MAX_CLONES)).name;
-      allow(victim, ABSENT);
-      files.unlink(directory, victim);
-      allowed.remove(victim);
+      delete(clones.remove(random.nextInt(MAX_CLONES)).name);
     }
     String copy = "clone-" + names++;
     Attr attr =
