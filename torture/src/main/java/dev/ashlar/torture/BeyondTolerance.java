@@ -95,7 +95,10 @@ final class BeyondTolerance {
     }
     for (String path : named) {
       if (!unreadable.contains(path) && workload.canRead(path)) {
-        throw new AssertionError("Reported as lost by the masters, but readable: " + path);
+        if (!workload.usesPartOfLostChunk(path)) {
+          throw new AssertionError("Reported as lost by the masters, but readable: " + path);
+        }
+        say(path + " is readable from the surviving blocks of a lost chunk");
       }
     }
   }

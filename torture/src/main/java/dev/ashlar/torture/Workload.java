@@ -4,7 +4,13 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -17,6 +23,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -261,6 +268,34 @@ final class Workload implements AutoCloseable {
     for (CheckedClient client : clients) {
       client.verifyAll(unreadable);
     }
+  }
+
+  /**
+   * Whether a file uses only a part of a chunk that has lost too many blocks. Such a file cannot be
+   * healed and is reported as lost, yet it is readable if its bytes lie in the surviving data
+   * blocks.
+   */
+  boolean usesPartOfLostChunk(String path) throws AshlarException {
+    long inode = asking().resolve(path).attr().inode();
+    ExtentReply.Extents map =
+        asking()
+            .extents(
+                new ExtentRequest.GetExtents(
+                    inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0));
+    for (ExtentReply.Extent extent : map.extents()) {
+      Policy policy = Policy.parse(map.chunks().get(extent.chunk()).policy());
+      ChunkPlace listed = map.chunks().get(extent.chunk()).place();
+      ChunkPlace chunk = asking().inspectChunk(listed.group(), listed.chunk()).place();
+      long missing =
+          IntStream.range(0, policy.width())
+              .filter(i -> BlockLayout.blockLength(policy, chunk.storedLength(), i) > 0)
+              .filter(i -> !chunk.blocks().get(i).reachable())
+              .count();
+      if (missing > policy.m() && extent.length() < chunk.storedLength()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Whether every byte of a file comes, whatever it is. */
