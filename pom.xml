@@ -16,6 +16,7 @@
     <module>chunk-server</module>
     <module>client</module>
     <module>volume</module>
+    <module>mount</module>
     <module>launcher</module>
     <module>simulation</module>
     <module>torture</module>
@@ -47,6 +48,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>

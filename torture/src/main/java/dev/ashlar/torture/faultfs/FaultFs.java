@@ -1,5 +1,9 @@
 package dev.ashlar.torture.faultfs;
 
+import dev.ashlar.mount.fuse.FuseDevice;
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.mount.linux.Libc;
+import dev.ashlar.mount.linux.MountOptions;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -12,6 +16,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -151,7 +156,7 @@ public final class FaultFs implements AutoCloseable {
   private void invalidate(Node node) {
     FuseDevice d = device;
     if (d != null && !faults.hangs()) { // the kernel would wait for pages that hang
-      d.invalidate(node.id);
+      d.invalidatePages(node.id, 0);
     }
   }
 
@@ -193,7 +198,7 @@ public final class FaultFs implements AutoCloseable {
     }
     letGo();
     device = null;
-    d.unmount(false);
+    d.close();
     try {
       names.powerCut(how, random, System.nanoTime() - WRITE_BACK_NS);
     } catch (Errno e) {
@@ -209,8 +214,12 @@ public final class FaultFs implements AutoCloseable {
     device =
         FuseDevice.mount(
             mountPoint,
-            String.valueOf(lower.getFileName()),
-            new Requests(names, contents, faults, lower));
+            new MountOptions(
+                "faultfs",
+                "faultfs",
+                true,
+                Set.of(MountOptions.Flag.NOSUID, MountOptions.Flag.NODEV)));
+    device.serve(new Requests(names, contents, faults, lower).fileSystem());
   }
 
   /**
@@ -282,7 +291,12 @@ public final class FaultFs implements AutoCloseable {
     FuseDevice d = device;
     if (d != null) {
       device = null;
-      d.unmount(true);
+      try {
+        Libc.sync(mountPoint);
+      } catch (Errno e) {
+        // An injected fault may fail the write-back.
+      }
+      d.close();
     }
     names.close();
     try (Stream<Path> left = Files.list(removed)) {

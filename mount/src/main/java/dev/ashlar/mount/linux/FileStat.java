@@ -1,4 +1,4 @@
-package dev.ashlar.torture.faultfs;
+package dev.ashlar.mount.linux;
 
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
@@ -11,8 +11,9 @@ import java.lang.foreign.MemorySegment;
  *
  * @param blocks of 512 bytes
  * @param mode type and permissions
+ * @param rdev the number of a device; {@link Libc#stat} leaves it 0
  */
-record FileStat(
+public record FileStat(
     long ino,
     long size,
     long blocks,
@@ -20,6 +21,7 @@ record FileStat(
     int nlink,
     int uid,
     int gid,
+    int rdev,
     Time accessed,
     Time modified,
     Time changed) {
@@ -27,7 +29,19 @@ record FileStat(
   private static final int DIRECTORY = 0040000;
 
   /** A point in time, as files have it. */
-  record Time(long seconds, int nanos) {
+  public record Time(long seconds, int nanos) {
+    private static final long NS_PER_SECOND = 1_000_000_000;
+
+    public static Time ofNanos(long ns) {
+      return new Time(Math.floorDiv(ns, NS_PER_SECOND), (int) Math.floorMod(ns, NS_PER_SECOND));
+    }
+
+    /** Nanoseconds since 1970, clamped to the years 1677 to 2262. */
+    public long toNanos() {
+      long limit = Long.MAX_VALUE / NS_PER_SECOND - 1;
+      return Math.clamp(seconds, -limit, limit) * NS_PER_SECOND + nanos;
+    }
+
     private static Time at(MemorySegment statx, long offset) {
       return new Time(statx.get(JAVA_LONG, offset), statx.get(JAVA_INT, offset + 8));
     }
@@ -42,12 +56,13 @@ record FileStat(
         statx.get(JAVA_INT, 16),
         statx.get(JAVA_INT, 20),
         statx.get(JAVA_INT, 24),
+        0,
         Time.at(statx, 64),
         Time.at(statx, 112),
         Time.at(statx, 96));
   }
 
-  boolean directory() {
+  public boolean directory() {
     return (mode & TYPE) == DIRECTORY;
   }
 }

@@ -1,4 +1,4 @@
-package dev.ashlar.torture.faultfs;
+package dev.ashlar.mount.linux;
 
 import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
@@ -14,16 +14,16 @@ import java.nio.file.Path;
 
 /** The few calls of the C library that Java has no words for. Each throws {@link Errno}. */
 @SuppressWarnings("restricted") // every JVM of this program may call native code
-final class Libc {
-  static final int O_RDWR = 2;
-  static final int O_CREAT = 0100;
-  static final int O_EXCL = 0200;
-  static final int O_CLOEXEC = 02000000;
-  static final int FALLOC_KEEP_SIZE = 1;
-  static final int FALLOC_PUNCH_HOLE = 2;
-  static final int FALLOC_ZERO_RANGE = 16;
-  static final int MNT_FORCE = 1;
-  static final int MNT_DETACH = 2;
+public final class Libc {
+  public static final int O_RDWR = 2;
+  public static final int O_CREAT = 0100;
+  public static final int O_EXCL = 0200;
+  public static final int O_CLOEXEC = 02000000;
+  public static final int FALLOC_KEEP_SIZE = 1;
+  public static final int FALLOC_PUNCH_HOLE = 2;
+  public static final int FALLOC_ZERO_RANGE = 16;
+  public static final int MNT_FORCE = 1;
+  public static final int MNT_DETACH = 2;
   private static final int AT_FDCWD = -100;
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_EMPTY_PATH = 0x1000;
@@ -63,10 +63,15 @@ final class Libc {
   private static final MethodHandle MOUNT =
       calls("mount", false, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, ADDRESS);
   private static final MethodHandle UMOUNT = calls("umount2", false, ADDRESS, JAVA_INT);
+  private static final MethodHandle GETEUID = calls("geteuid", false);
 
   private Libc() {}
 
-  private static MethodHandle calls(
+  public static boolean isRoot() {
+    return call("geteuid", errno -> Integer.toUnsignedLong((int) GETEUID.invokeExact(errno))) == 0;
+  }
+
+  static MethodHandle calls(
       String name, boolean wide, java.lang.foreign.MemoryLayout... arguments) {
     return LINKER.downcallHandle(
         LINKER.defaultLookup().find(name).orElseThrow(),
@@ -74,11 +79,11 @@ final class Libc {
         Linker.Option.captureCallState("errno"));
   }
 
-  private interface Call {
+  interface Call {
     long run(MemorySegment errno) throws Throwable;
   }
 
-  private static long call(String what, Call call) {
+  static long call(String what, Call call) {
     MemorySegment errno = ERRNO.get();
     long result;
     try {
@@ -110,7 +115,7 @@ final class Libc {
   }
 
   /** Opens, always close-on-exec; the caller closes the number. */
-  static int open(Path path, int flags, int mode) {
+  public static int open(Path path, int flags, int mode) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = text(arena, path.toString());
       return (int)
@@ -120,20 +125,20 @@ final class Libc {
     }
   }
 
-  static void close(int fd) {
+  public static void close(int fd) {
     call("close", errno -> (int) CLOSE.invokeExact(errno, fd));
   }
 
-  static long read(int fd, MemorySegment into) {
+  public static long read(int fd, MemorySegment into) {
     return call("read", errno -> (long) READ.invokeExact(errno, fd, into, into.byteSize()));
   }
 
-  static long write(int fd, MemorySegment from) {
+  public static long write(int fd, MemorySegment from) {
     return call("write", errno -> (long) WRITE.invokeExact(errno, fd, from, from.byteSize()));
   }
 
   /** Reads up to the end of the file or of {@code into}. */
-  static int pread(int fd, MemorySegment into, long offset) {
+  public static int pread(int fd, MemorySegment into, long offset) {
     int done = 0;
     while (done < into.byteSize()) {
       MemorySegment rest = into.asSlice(done);
@@ -149,7 +154,7 @@ final class Libc {
   }
 
   /** Writes all of it. */
-  static void pwrite(int fd, MemorySegment from, long offset) {
+  public static void pwrite(int fd, MemorySegment from, long offset) {
     int done = 0;
     while (done < from.byteSize()) {
       MemorySegment rest = from.asSlice(done);
@@ -162,19 +167,19 @@ final class Libc {
     }
   }
 
-  static void truncate(int fd, long size) {
+  public static void truncate(int fd, long size) {
     call("ftruncate", errno -> (int) FTRUNCATE.invokeExact(errno, fd, size));
   }
 
-  static void fallocate(int fd, int mode, long offset, long length) {
+  public static void fallocate(int fd, int mode, long offset, long length) {
     call("fallocate", errno -> (int) FALLOCATE.invokeExact(errno, fd, mode, offset, length));
   }
 
-  static void mkdir(Path path, int mode) {
+  public static void mkdir(Path path, int mode) {
     call("mkdir " + path, path, (errno, p) -> (int) MKDIR.invokeExact(errno, p, mode));
   }
 
-  static void chmod(Path path, int mode) {
+  public static void chmod(Path path, int mode) {
     call("chmod " + path, path, (errno, p) -> (int) CHMOD.invokeExact(errno, p, mode));
   }
 
@@ -182,19 +187,19 @@ final class Libc {
    * @param uid -1: as it is
    * @param gid -1: as it is
    */
-  static void chown(Path path, int uid, int gid) {
+  public static void chown(Path path, int uid, int gid) {
     call("chown " + path, path, (errno, p) -> (int) CHOWN.invokeExact(errno, p, uid, gid));
   }
 
-  static void rmdir(Path path) {
+  public static void rmdir(Path path) {
     call("rmdir " + path, path, (errno, p) -> (int) RMDIR.invokeExact(errno, p));
   }
 
-  static void unlink(Path path) {
+  public static void unlink(Path path) {
     call("unlink " + path, path, (errno, p) -> (int) UNLINK.invokeExact(errno, p));
   }
 
-  static void rename(Path from, Path to) {
+  public static void rename(Path from, Path to) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment a = text(arena, from.toString());
       MemorySegment b = text(arena, to.toString());
@@ -207,7 +212,7 @@ final class Libc {
    *
    * @param times four values: seconds and nanoseconds of each, as in utimensat(2)
    */
-  static void times(Path path, long... times) {
+  public static void times(Path path, long... times) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment spec = arena.allocateFrom(JAVA_LONG, times);
       call(
@@ -217,11 +222,11 @@ final class Libc {
     }
   }
 
-  static FileStat stat(Path path) {
+  public static FileStat stat(Path path) {
     return stat(AT_FDCWD, path.toString(), AT_SYMLINK_NOFOLLOW);
   }
 
-  static FileStat stat(int fd) {
+  public static FileStat stat(int fd) {
     return stat(fd, "", AT_EMPTY_PATH);
   }
 
@@ -236,7 +241,7 @@ final class Libc {
     }
   }
 
-  static void mount(String source, Path target, String type, long flags, String options) {
+  public static void mount(String source, Path target, String type, long flags, String options) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment s = text(arena, source);
       MemorySegment t = text(arena, type);
@@ -249,7 +254,7 @@ final class Libc {
   }
 
   /** Has the kernel write what it holds of a whole file system. */
-  static void sync(Path mountPoint) {
+  public static void sync(Path mountPoint) {
     int fd = open(mountPoint, 0, 0); // for reading, which a directory allows
     try {
       call("syncfs " + mountPoint, errno -> (int) SYNCFS.invokeExact(errno, fd));
@@ -258,7 +263,7 @@ final class Libc {
     }
   }
 
-  static void unmount(Path target, int flags) {
+  public static void unmount(Path target, int flags) {
     call("umount " + target, target, (errno, p) -> (int) UMOUNT.invokeExact(errno, p, flags));
   }
 }

@@ -1,0 +1,57 @@
+package dev.ashlar.mount;
+
+import dev.ashlar.client.ChangeWatcher;
+import dev.ashlar.client.FileChange;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.mount.fuse.KernelCache;
+import dev.ashlar.protocol.AshlarException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Drops the cached pages of files that other clients change. Runs until interrupted. */
+record CacheInvalidator(
+    PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel)
+    implements Runnable {
+  private static final Logger LOG = LoggerFactory.getLogger(CacheInvalidator.class);
+  private static final Duration POLL = Duration.ofSeconds(10);
+  private static final Duration RETRY = Duration.ofSeconds(1);
+
+  @Override
+  public void run() {
+    try {
+      while (true) {
+        follow();
+        Thread.sleep(RETRY);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void follow() {
+    try (ChangeWatcher watcher = posix.watch(inodes.root(), ChangeWatcher.Scope.TREE, false)) {
+      handles.openInodes().forEach(this::invalidate);
+      while (!Thread.currentThread().isInterrupted()) {
+        Set<Long> changed = new HashSet<>();
+        for (FileChange change : watcher.poll(POLL)) {
+          switch (change.kind()) {
+            case GAP -> changed.addAll(handles.openInodes());
+            case MODIFIED -> changed.add(change.inode());
+            default -> {} // names and attributes expire by themselves
+          }
+        }
+        changed.forEach(this::invalidate);
+      }
+    } catch (AshlarException e) {
+      LOG.debug("Cannot follow changes, will retry: {}", e.getMessage());
+    }
+  }
+
+  /** Also for files that are not open: an open may be in progress. */
+  private void invalidate(long inode) {
+    kernel.invalidatePages(inodes.node(inode), 0);
+  }
+}

@@ -1,0 +1,54 @@
+package dev.ashlar.mount;
+
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.io.IOException;
+
+/** Maps the library's errors to errno values. */
+final class ErrorNumbers {
+  /** A call of the library. */
+  interface LibraryCall<T> {
+    T run() throws AshlarException;
+  }
+
+  private ErrorNumbers() {}
+
+  static int of(IOException failure) {
+    if (!(failure instanceof AshlarException e)) {
+      return Errno.EIO;
+    }
+    return switch (e.code()) {
+      case NOT_FOUND -> Errno.ENOENT;
+      case EXISTS -> Errno.EEXIST;
+      case NOT_DIRECTORY -> Errno.ENOTDIR;
+      case IS_DIRECTORY -> Errno.EISDIR;
+      case NOT_EMPTY -> Errno.ENOTEMPTY;
+      case INVALID -> Errno.EINVAL;
+      case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
+      case TOO_LARGE -> Errno.EFBIG;
+      case PERMISSION -> Errno.EPERM;
+      case NO_SPACE -> Errno.ENOSPC;
+      case CONFLICT -> Errno.EBUSY;
+      case NO_ATTRIBUTE -> Errno.ENODATA;
+      case UNSUPPORTED_VERSION -> Errno.EOPNOTSUPP;
+      default -> Errno.EIO;
+    };
+  }
+
+  /** Reports a deleted inode as ESTALE, which makes the kernel resolve the path again. */
+  static <T> T onInode(LibraryCall<T> call) throws AshlarException {
+    return mapping(ErrorCode.NOT_FOUND, Errno.ESTALE, call);
+  }
+
+  static <T> T mapping(ErrorCode code, int errno, LibraryCall<T> call) throws AshlarException {
+    try {
+      return call.run();
+    } catch (AshlarException e) {
+      if (e.code() == code) {
+        throw new Errno(errno, code.name());
+      }
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,161 @@
+package dev.ashlar.mount;
+
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.DataRange;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.mount.fuse.FileOperations;
+import dev.ashlar.mount.fuse.KernelCache;
+import dev.ashlar.mount.fuse.NewNode;
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.mount.linux.Libc;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.util.Optional;
+
+/** File contents. The library buffers writes; the kernel caches reads and reads ahead. */
+record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel)
+    implements FileOperations {
+  private static final int O_ACCMODE = 3;
+  private static final int O_APPEND = 02000;
+  private static final int O_DSYNC = 010000;
+
+  /**
+   * If another client created the name first, ESTALE makes the kernel open that file with all its
+   * checks.
+   */
+  @Override
+  public CreateReply create(NewNode node, int flags) throws IOException {
+    OpenFile file =
+        ErrorNumbers.mapping(
+            ErrorCode.EXISTS,
+            (flags & Libc.O_EXCL) != 0 ? Errno.EEXIST : Errno.ESTALE,
+            () ->
+                posix.create(
+                    inodes.inode(node.parent()),
+                    node.name(),
+                    node.permissions(),
+                    MountNames.owner(node),
+                    true));
+    return new CreateReply(inodes.describe(file.attr()), register(file, flags));
+  }
+
+  @Override
+  public OpenReply open(long node, int flags) throws IOException {
+    OpenMode mode = (flags & O_ACCMODE) == 0 ? OpenMode.READ : OpenMode.WRITE;
+    OpenFile file = ErrorNumbers.onInode(() -> posix.open(inodes.inode(node), mode));
+    if (file.attr().links() == 0 && handles.count(file.inode()) == 0) {
+      file.closeInBackground();
+      throw new Errno(Errno.ESTALE, "deleted file");
+    }
+    OpenReply reply = register(file, flags);
+    if (reply.cache() != PageCache.KEEP) {
+      kernel.invalidateAttributes(node);
+    }
+    return reply;
+  }
+
+  /** Appends bypass the cache, which would split them and put them at the end that it knows. */
+  private OpenReply register(OpenFile file, int flags) {
+    Attr attr = file.attr();
+    boolean writable = (flags & O_ACCMODE) != 0;
+    boolean bypass = writable && (flags & O_APPEND) != 0;
+    long id = handles.add(new HandleTable.Handle(file, writable, bypass, attr.version()));
+    if (bypass) {
+      return new OpenReply(id, PageCache.BYPASS);
+    }
+    boolean keep = handles.count(attr.inode()) == 1 && handles.isCached(attr);
+    return new OpenReply(id, keep ? PageCache.KEEP : PageCache.DROP);
+  }
+
+  @Override
+  public int read(long handle, long offset, MemorySegment target) throws IOException {
+    return Math.max(0, handles.file(handle).read(offset, target.asByteBuffer()));
+  }
+
+  @Override
+  public void write(long id, long offset, MemorySegment source, int flags, boolean clearSetId)
+      throws IOException {
+    HandleTable.Handle handle = handles.get(id);
+    OpenFile file = handle.file();
+    long node = inodes.node(file.inode());
+    AttrChange change = clearSetId ? MountAttributes.clearSetId(file.attr()) : AttrChange.NONE;
+    if (change.mask() != 0) {
+      posix.setattr(file.inode(), change);
+      kernel.invalidateAttributes(node);
+    }
+    long start = offset;
+    if ((flags & O_APPEND) != 0) {
+      start = file.append(source.asByteBuffer()) - source.byteSize();
+    } else {
+      file.write(offset, source.asByteBuffer());
+    }
+    if (handle.bypassesCache()) {
+      if ((flags & O_APPEND) != 0 && handles.count(file.inode()) > 1) {
+        kernel.invalidatePages(node, Math.min(start, offset)); // a reader's zero-filled last page
+      }
+      if ((flags & O_DSYNC) != 0) {
+        file.sync(); // the kernel sends no FSYNC for such a handle
+      }
+    }
+  }
+
+  @Override
+  public void fallocate(long handle, int mode, long offset, long length) throws IOException {
+    OpenFile file = handles.file(handle);
+    switch (mode & ~Libc.FALLOC_KEEP_SIZE) {
+      case 0 -> {}
+      case Libc.FALLOC_PUNCH_HOLE, Libc.FALLOC_ZERO_RANGE -> file.punchHole(offset, length);
+      default -> throw new Errno(Errno.EOPNOTSUPP, "fallocate mode");
+    }
+    if ((mode & Libc.FALLOC_KEEP_SIZE) == 0) {
+      file.extend(offset + length);
+    }
+  }
+
+  @Override
+  public long seek(long handle, long offset, boolean hole) throws IOException {
+    OpenFile file = handles.file(handle);
+    long size = file.size();
+    if (offset < 0 || offset >= size) {
+      throw new Errno(Errno.ENXIO, "lseek");
+    }
+    Optional<DataRange> data = file.dataRanges(offset, size - offset, 1).stream().findFirst();
+    return hole
+        ? data.filter(range -> range.offset() == offset).map(DataRange::end).orElse(offset)
+        : data.orElseThrow(() -> new Errno(Errno.ENXIO, "lseek")).offset();
+  }
+
+  @Override
+  public long copy(long source, long sourceOffset, long target, long targetOffset, long length)
+      throws IOException {
+    // A source that another client deleted can be read but not cloned; the kernel then copies it.
+    return ErrorNumbers.mapping(
+        ErrorCode.NOT_FOUND,
+        Errno.EOPNOTSUPP,
+        () ->
+            handles
+                .file(target)
+                .cloneFrom(handles.file(source), sourceOffset, targetOffset, length));
+  }
+
+  @Override
+  public void fsync(long handle) throws IOException {
+    handles.file(handle).sync();
+  }
+
+  @Override
+  public void flush(long handle) throws IOException {
+    if (handles.get(handle).writable()) {
+      fsync(handle);
+    }
+  }
+
+  @Override
+  public void release(long handle) {
+    handles.remove(handle).closeInBackground();
+  }
+}

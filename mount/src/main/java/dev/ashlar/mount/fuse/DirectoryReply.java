@@ -1,0 +1,44 @@
+package dev.ashlar.mount.fuse;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** Collects consecutive directory entries. */
+public final class DirectoryReply {
+  private static final int DIRENT_BYTES = 24;
+  private final ReplyEncoder encoder;
+  private final ByteBuffer out;
+  private final int entryBytes;
+  private long offset;
+
+  DirectoryReply(ReplyEncoder encoder, ByteBuffer out, long offset, boolean plus) {
+    this.encoder = encoder;
+    this.out = out;
+    this.offset = offset;
+    this.entryBytes = plus ? ReplyEncoder.ENTRY_BYTES : 0;
+  }
+
+  /** How many more entries fit at most. */
+  public int room() {
+    return out.remaining() / (entryBytes + DIRENT_BYTES + Long.BYTES);
+  }
+
+  /** Returns false if the entry does not fit. Only the type bits of the mode count. */
+  public boolean add(String name, long ino, int mode, @Nullable NodeInfo info) {
+    byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
+    int padded = Math.ceilDiv(bytes.length, Long.BYTES) * Long.BYTES;
+    if (entryBytes + DIRENT_BYTES + padded > out.remaining()) {
+      return false;
+    }
+    if (entryBytes > 0 && info != null) {
+      encoder.entry(out, info);
+    } else {
+      out.put(new byte[entryBytes]);
+    }
+    out.putLong(ino).putLong(++offset).putInt(bytes.length).putInt(mode >> 12);
+    out.put(Arrays.copyOf(bytes, padded));
+    return true;
+  }
+}

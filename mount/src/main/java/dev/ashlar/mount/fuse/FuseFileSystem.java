@@ -1,0 +1,38 @@
+package dev.ashlar.mount.fuse;
+
+import java.io.IOException;
+import java.util.Set;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a {@link FuseDevice} serves. Operations run concurrently, and fail with an Errno or an
+ * IOException.
+ *
+ * @param xattrs null if there are no extended attributes
+ * @param locks null to let the kernel lock locally
+ * @param errors the error number for an IOException
+ * @param readers threads that read requests; at least 2
+ */
+public record FuseFileSystem(
+    NameOperations names,
+    AttributeOperations attributes,
+    DirectoryOperations directories,
+    FileOperations files,
+    @Nullable XattrOperations xattrs,
+    @Nullable LockOperations locks,
+    ToIntFunction<IOException> errors,
+    Set<Feature> features,
+    int readers) {
+  public static final long ROOT = 1;
+
+  /** Optional behavior. */
+  public enum Feature {
+    /** Listings carry attributes. */
+    READDIRPLUS,
+    /** The file system clears setuid and setgid bits, which saves a request per write. */
+    CLEARS_SETID,
+    /** A signal to the caller may interrupt the thread of its operation. */
+    INTERRUPTS
+  }
+}

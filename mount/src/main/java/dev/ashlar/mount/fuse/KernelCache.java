@@ -1,0 +1,10 @@
+package dev.ashlar.mount.fuse;
+
+/** Tells the kernel that what it has cached is out of date. */
+public interface KernelCache {
+  /** Never blocks. */
+  void invalidateAttributes(long node);
+
+  /** Also invalidates the attributes. Waits for I/O on the pages, so such I/O must not call it. */
+  void invalidatePages(long node, long fromOffset);
+}

@@ -1,0 +1,40 @@
+package dev.ashlar.mount.fuse;
+
+import dev.ashlar.mount.linux.Errno;
+import java.io.IOException;
+
+/** Finds and changes names. */
+public interface NameOperations {
+  int RENAME_NOREPLACE = 1;
+  int RENAME_EXCHANGE = 2;
+
+  NodeInfo lookup(long parent, String name) throws IOException;
+
+  /** The kernel drops references; it got one with each name. Must not block. */
+  default void forget(long node, long count) {}
+
+  NodeInfo mkdir(NewNode node) throws IOException;
+
+  void unlink(long parent, String name) throws IOException;
+
+  void rmdir(long parent, String name) throws IOException;
+
+  void rename(long parent, String name, long newParent, String newName, int flags)
+      throws IOException;
+
+  default NodeInfo mknod(NewNode node, int rdev) throws IOException {
+    throw new Errno(Errno.ENOSYS, "mknod");
+  }
+
+  default NodeInfo symlink(NewNode node, String target) throws IOException {
+    throw new Errno(Errno.ENOSYS, "symlink");
+  }
+
+  default String readlink(long node) throws IOException {
+    throw new Errno(Errno.ENOSYS, "readlink");
+  }
+
+  default NodeInfo link(long node, long parent, String name) throws IOException {
+    throw new Errno(Errno.ENOSYS, "link");
+  }
+}

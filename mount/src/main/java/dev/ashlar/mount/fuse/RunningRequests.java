@@ -1,0 +1,86 @@
+package dev.ashlar.mount.fuse;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Decides when a signal interrupts a request. The kernel reports every signal, even a timer's, and
+ * programs do not expect EINTR from a disk. So only lock waits end at once. Other requests end if
+ * the caller is being killed or, except for syncs, after a grace period that outlasts a failover.
+ */
+final class RunningRequests {
+  private static final long CHECK_MS = 200;
+  private static final long GRACE_MS = 10_000;
+  private static final long SIGKILL_MASK = 1 << 8;
+  private static final String PENDING = "SigPnd:";
+
+  private record Running(Thread thread, Opcode opcode, int pid) {}
+
+  private final Map<Long, Running> running = new ConcurrentHashMap<>();
+
+  void begin(FuseRequest request) {
+    running.put(
+        request.unique(), new Running(Thread.currentThread(), request.opcode(), request.pid()));
+  }
+
+  /** Returns and clears the thread's interrupt status. No interrupt arrives afterwards. */
+  boolean end(FuseRequest request) {
+    running.remove(request.unique());
+    return Thread.interrupted();
+  }
+
+  /** Returns false if the request has ended or has not begun yet. */
+  boolean signal(long unique) {
+    return check(unique, 0);
+  }
+
+  private boolean check(long unique, long waitedMs) {
+    Running request = running.get(unique);
+    if (request == null) {
+      return false;
+    }
+    boolean sync = request.opcode == Opcode.FSYNC || request.opcode == Opcode.FLUSH;
+    if (request.opcode == Opcode.SETLKW
+        || (waitedMs >= GRACE_MS && !sync)
+        || (waitedMs > 0 && isBeingKilled(request.pid))) {
+      interrupt(unique);
+    } else {
+      CompletableFuture.delayedExecutor(CHECK_MS, TimeUnit.MILLISECONDS)
+          .execute(() -> check(unique, waitedMs + CHECK_MS));
+    }
+    return true;
+  }
+
+  private void interrupt(long unique) {
+    running.computeIfPresent(
+        unique,
+        (_, request) -> {
+          request.thread.interrupt();
+          return request;
+        });
+  }
+
+  void interruptAll() {
+    running.keySet().forEach(this::interrupt);
+  }
+
+  /** The kernel marks a thread that got a fatal signal with a pending SIGKILL. */
+  private static boolean isBeingKilled(int pid) {
+    try {
+      return Files.readAllLines(Path.of("/proc/" + pid + "/status"), StandardCharsets.ISO_8859_1)
+          .stream()
+          .filter(line -> line.startsWith(PENDING))
+          .anyMatch(line ->
+              (Long.parseUnsignedLong(line.substring(PENDING.length()).strip(), 16) & SIGKILL_MASK)
+                  != 0);
+    } catch (IOException e) {
+      return false; // in another PID namespace
+    }
+  }
+}

@@ -1,0 +1,110 @@
+package dev.ashlar.mount.linux;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * An entry of the kernel's mount table.
+ *
+ * @param device MAJOR:MINOR
+ */
+public record KernelMount(Path target, String type, String device) {
+  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
+
+  /** Mounts a FUSE file system and returns the descriptor on which its requests arrive. */
+  public static int mountFuse(Path target, MountOptions options) throws IOException {
+    int fd = -1;
+    try {
+      if (!Libc.isRoot()) {
+        return Fusermount.mount(target, options);
+      }
+      fd = Libc.open(Path.of("/dev/fuse"), Libc.O_RDWR, 0);
+      Libc.mount(
+          options.source(),
+          target,
+          "fuse." + options.subtype(),
+          options.flagBits(),
+          "fd=" + fd + ",rootmode=40000,user_id=0,group_id=0," + options.access());
+      return fd;
+    } catch (Errno e) {
+      if (fd >= 0) {
+        Libc.close(fd);
+      }
+      throw new IOException(
+          "Cannot "
+              + e.getMessage()
+              + ". Mounting needs /dev/fuse and, in a container, CAP_SYS_ADMIN",
+          e);
+    }
+  }
+
+  /** The topmost mount on a path. Does not access a mount that is named directly: it may hang. */
+  public static Optional<KernelMount> at(Path path) throws IOException {
+    Path absolute = path.toAbsolutePath().normalize();
+    Path parent = absolute.getParent();
+    Optional<KernelMount> found = find(absolute);
+    if (found.isEmpty() && parent != null && Files.isDirectory(parent)) {
+      found = find(parent.toRealPath().resolve(absolute.getFileName()));
+    }
+    return found.isEmpty() && Files.exists(path) ? find(path.toRealPath()) : found;
+  }
+
+  private static Optional<KernelMount> find(Path target) throws IOException {
+    return new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), StandardCharsets.UTF_8)
+        .lines()
+        .map(line -> List.of(line.split(" ", -1)))
+        .filter(fields -> unescape(fields.get(4)).equals(target.toString()))
+        .map(fields -> new KernelMount(target, fields.get(fields.indexOf("-") + 1), fields.get(2)))
+        .reduce((_, upper) -> upper);
+  }
+
+  private static String unescape(String field) {
+    return ESCAPE
+        .matcher(field)
+        .replaceAll(octal ->
+            Matcher.quoteReplacement(Character.toString(Integer.parseInt(octal.group(1), 8))));
+  }
+
+  /** Whether the process that served this mount has ended. */
+  public boolean isDead() {
+    try {
+      Libc.close(Libc.open(target, 0, 0));
+      return false;
+    } catch (Errno e) {
+      return e.number() == Errno.ENOTCONN;
+    }
+  }
+
+  /** Needs root and a writable /sys. */
+  public void setReadAhead(int kib) throws IOException {
+    Files.writeString(Path.of("/sys/class/bdi", device, "read_ahead_kb"), Integer.toString(kib));
+  }
+
+  /** With {@code force}, also if it is in use: pending and later calls fail. */
+  public void unmount(boolean force) throws IOException {
+    if (!Libc.isRoot()) {
+      Path abort =
+          Path.of("/sys/fs/fuse/connections", device.substring(device.indexOf(':') + 1), "abort");
+      if (force && Files.isWritable(abort)) {
+        Files.writeString(abort, "1");
+      }
+      Fusermount.unmount(target, force);
+      return;
+    }
+    try {
+      Libc.unmount(target, force ? Libc.MNT_FORCE | Libc.MNT_DETACH : 0);
+    } catch (Errno e) {
+      throw new IOException(
+          e.number() == Errno.EBUSY
+              ? target + " is in use: stop the programs that use it, or add --force"
+              : "Cannot " + e.getMessage(),
+          e);
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/** Serves a directory of a cluster as a FUSE file system. See docs/MOUNT.md. */
+@NullMarked
+package dev.ashlar.mount;
+
+import org.jspecify.annotations.NullMarked;
