@@ -112,6 +112,14 @@ class LayeringTest {
       never("dev.ashlar.volume..", MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
 
   @ArchTest
+  static final ArchRule MOUNT_USES_ONLY_THE_PUBLIC_CLIENT =
+      never("dev.ashlar.mount..", MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
+
+  @ArchTest
+  static final ArchRule FUSE_PROTOCOL_KNOWS_NO_CLUSTER =
+      never("dev.ashlar.mount.[fuse|linux]..", CLIENT, PROTOCOL);
+
+  @ArchTest
   static final ArchRule VOLUME_ENGINE_KNOWS_NO_CLUSTER =
       never("dev.ashlar.volume.[log|map|engine]..", CLIENT, CLI, "java.net..", "java.nio.file..");
 

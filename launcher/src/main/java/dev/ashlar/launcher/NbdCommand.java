@@ -80,7 +80,7 @@ final class NbdCommand implements CliCommand {
                     + "m"));
   }
 
-  private static Option value(String name, String argument, String description) {
+  static Option value(String name, String argument, String description) {
     return Option.builder().longOpt(name).hasArg().argName(argument).desc(description).get();
   }
 

@@ -1,0 +1,160 @@
+"""System calls on the mounts a and b, which show the same directory. Run by MountTest."""
+import ctypes, errno, fcntl, mmap, os, random, stat, struct, subprocess, time, unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+MIB = 1 << 20
+NOBODY = dict(user=65534, group=65533, extra_groups=[])
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.a, self.b = Path("a", self.id()), Path("b", self.id())
+        self.a.mkdir()
+        self.here, self.there = self.a / "file", self.b / "file"
+
+    def open(self, path, flags=os.O_RDWR | os.O_CREAT):
+        fd = os.open(path, flags, 0o644)
+        self.addCleanup(os.close, fd)
+        return fd
+
+    def fails(self, number, call, *arguments):
+        with self.assertRaises(OSError) as caught:
+            call(*arguments)
+        self.assertEqual(number, caught.exception.errno)
+
+    def eventually(self, condition):
+        deadline = time.monotonic() + 30
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+
+class Posix(Case):
+    def test_rename_flags(self):
+        other = self.a / "other"
+        self.here.write_text("1")
+        other.write_text("2")
+        self.assertEqual(-1, libc.renameat2(-100, bytes(self.here), -100, bytes(other), 1))
+        self.assertEqual(0, libc.renameat2(-100, bytes(self.here), -100, bytes(other), 2))
+        self.assertEqual(("2", "1"), (self.there.read_text(), other.read_text()))
+
+    def test_names(self):
+        self.fails(errno.EILSEQ, os.mkdir, bytes(self.a) + b"/\xff")
+        self.fails(errno.ENAMETOOLONG, os.mkdir, self.a / ("x" * 256))
+        self.here.touch()
+        names = [f"{i:03}" + "é" * 126 for i in range(150)]
+        for name in names:
+            os.link(self.here, self.a / name)
+        seen = []
+        for entry in os.scandir(self.b):
+            seen.append(entry.name)
+            os.unlink(entry)
+        self.assertEqual(names + ["file"], seen)
+
+    def test_owner_permissions_and_setuid(self):
+        def as_nobody(script):
+            return subprocess.run(script, shell=True, cwd=self.a, capture_output=True, **NOBODY).returncode
+
+        self.assertNotEqual(0, as_nobody("touch file"))
+        self.a.chmod(0o777)
+        for change in "echo >>file", "echo 1<>file", "truncate -s 9 file", "fallocate -l 99 file":
+            self.assertEqual(0, as_nobody("touch file && chmod 6755 file && " + change))
+            s = self.there.stat()
+            self.assertEqual((65534, 65533, 0o755), (s.st_uid, s.st_gid, stat.S_IMODE(s.st_mode)), change)
+
+    def test_times_survive_buffered_writes(self):
+        fd = self.open(self.here)
+        os.write(fd, b"x")
+        os.utime(fd, ns=(-1, 1234567890123456789))
+        os.fsync(fd)
+        s = self.there.stat()
+        self.assertEqual((-1, 1234567890123456789), (s.st_atime_ns, s.st_mtime_ns))
+
+    def test_xattrs(self):
+        os.setxattr(self.a, "user.k", b"v" * 3000)
+        self.fails(errno.EEXIST, os.setxattr, self.a, "user.k", b"", os.XATTR_CREATE)
+        self.assertEqual(b"v" * 3000, os.getxattr(self.b, "user.k"))
+        os.removexattr(self.b, "user.k")
+        self.fails(errno.ENODATA, os.getxattr, self.a, "user.k")
+
+    def test_holes_and_clones(self):
+        fd, data = self.open(self.here), random.Random(1).randbytes(MIB)
+        os.pwrite(fd, data * 2, MIB)
+        os.posix_fallocate(fd, 0, 4 * MIB)
+        subprocess.check_call(["fallocate", "-p", "-o", "2M", "-l", "1M", self.here])
+        copy = self.open(self.a / "copy")
+        self.assertEqual(4 * MIB, os.copy_file_range(fd, copy, 9 * MIB))
+        self.assertEqual(MIB, os.lseek(copy, 0, os.SEEK_DATA))
+        self.assertEqual(2 * MIB, os.lseek(copy, MIB, os.SEEK_HOLE))
+        self.fails(errno.ENXIO, os.lseek, copy, 2 * MIB, os.SEEK_DATA)
+        self.assertTrue(bytes(MIB) + data + bytes(2 * MIB) == (self.b / "copy").read_bytes())
+
+    def test_unlinked_file(self):
+        writer, reader = self.open(self.here), self.open(self.here, os.O_RDONLY)
+        self.there.unlink()
+        os.write(writer, b"still here")
+        os.ftruncate(writer, 5)
+        self.assertEqual((b"still", 0), (os.read(reader, 99), os.fstat(reader).st_nlink))
+
+
+class TwoMounts(Case):
+    def test_close_to_open(self):
+        for text in "one", "two", "longer", "", "end":
+            self.here.write_text(text)
+            self.assertEqual(text, self.there.read_text())
+            os.listdir(self.b)
+            (self.a / "new").write_text(text + "!")
+            (self.a / "new").rename(self.here)
+            self.assertEqual(text + "!", self.there.read_text())
+
+    def test_unsynced_write_reaches_a_mapping(self):
+        self.here.write_text("old")
+        with mmap.mmap(self.open(self.there), 3) as mapped:
+            self.assertEqual(b"old", mapped[:])
+            os.write(self.open(self.here), b"new")
+            self.eventually(lambda: mapped[:] == b"new")
+
+    def test_appends_are_atomic(self):
+        def append(path, letter):
+            fd = self.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+            for _ in range(20):
+                os.write(fd, letter * 3000 + b"\n")
+            os.fsync(fd)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(append, [self.here, self.there], [b"a", b"b"]))
+        self.assertTrue([b"a" * 3000] * 20 + [b"b" * 3000] * 20 == sorted(self.here.read_bytes().split()))
+
+    def test_more_lock_waiters_than_reader_threads(self):
+        def increment(path):
+            with open(path, "r+") as file:
+                fcntl.flock(file, fcntl.LOCK_EX)
+                os.pwrite(file.fileno(), b"%d" % (int(file.read()) + 1), 0)
+
+        self.here.write_text("0")
+        with ThreadPoolExecutor(40) as pool:
+            list(pool.map(increment, [self.here, self.there] * 20))
+        self.assertEqual("40", self.here.read_text())
+
+    def test_range_locks_end_at_close(self):
+        def lock(start, length):
+            return struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, start, length, 0)
+
+        other = self.open(self.there)
+        for command in fcntl.F_SETLK, fcntl.F_OFD_SETLK:
+            with open(self.here, "r+") as file:
+                fcntl.fcntl(file, command, lock(10, 5))
+                self.assertEqual(lock(10, 5), fcntl.fcntl(other, fcntl.F_GETLK, lock(0, 0)))
+                self.fails(errno.EAGAIN, fcntl.fcntl, other, fcntl.F_SETLK, lock(14, 1))
+                fcntl.fcntl(other, fcntl.F_SETLK, lock(15, 1))
+            fcntl.lockf(other, fcntl.LOCK_EX)
+            fcntl.lockf(other, fcntl.LOCK_UN)
+
+    def test_signal_ends_a_lock_wait(self):
+        fcntl.flock(self.open(self.here), fcntl.LOCK_EX)
+        self.assertEqual(7, subprocess.call(["flock", "-w", "0.3", "-E", "7", self.there, "true"]))
+
+
+unittest.main(verbosity=2)
