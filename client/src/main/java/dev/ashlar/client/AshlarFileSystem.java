@@ -27,6 +27,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
@@ -261,8 +262,31 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   // Content.
 
+  /**
+   * Starts a new file at an absolute path. A bad name, a missing directory and a target that cannot
+   * be replaced are refused before any data is sent.
+   */
+  public FileWriter stage(String path, StageOptions options) throws AshlarException {
+    String name = Paths.name(path);
+    FileNames.check(name);
+    try {
+      if (resolve(path, false).attr().isDirectory()) {
+        throw new AshlarException(ErrorCode.IS_DIRECTORY, path + ": is a directory");
+      }
+      if (!options.replace()) {
+        throw new AshlarException(ErrorCode.EXISTS, path + ": already exists");
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+    return stage(resolve(Paths.parent(path)).attr().inode(), name, options);
+  }
+
   /** A new file that nobody sees before its commit. */
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
+    FileNames.check(name);
     return config.packBytes() == 0 || options.expectedSize() > config.packBytes()
         ? StagedWriter.start(services, parent, name, options)
         : new SmallWriter(services, packer, parent, name, options);
@@ -362,7 +386,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** {@link #fsync}, then gives the lease back. The handle is closed even if this fails. */
   public void release(FileHandle handle) throws AshlarException {
-    handle.file().release();
+    handle.release();
   }
 
   /** Cuts a file, or extends it with zeros. Nobody may have it open for writing. */
@@ -399,7 +423,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Closes the handle and drops its unpublished changes. Does not fail. */
   public void abort(FileHandle handle) {
-    handle.file().close();
+    handle.abort();
   }
 
   /** Like {@link FileReader#dataRanges}, including the handle's unpublished changes. */

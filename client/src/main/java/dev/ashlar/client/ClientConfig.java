@@ -53,6 +53,11 @@ public record ClientConfig(
 
   static final long MIN_MEMORY_BYTES = 16L << 20;
 
+  static {
+    // Every use of the library begins with this class.
+    HostJvm.startLoggingQuietly();
+  }
+
   public ClientConfig {
     masters = List.copyOf(masters);
     if (masters.isEmpty()) {
@@ -79,18 +84,20 @@ public record ClientConfig(
   }
 
   /**
-   * Settings that suit most clients.
+   * Settings that suit most clients. The memory bound is a quarter of the JVM's limit for direct
+   * memory, from 16 to 96 MiB.
    *
    * @param masters as host:port
    */
   public static ClientConfig of(List<String> masters) {
+    long memory = Math.clamp(HostJvm.directMemoryLimit() / 4, MIN_MEMORY_BYTES, 96L << 20);
     return new ClientConfig(
         masters,
         Duration.ofSeconds(60),
         Duration.ofSeconds(5),
         Duration.ofSeconds(30),
-        96L << 20,
-        18L << 20,
+        memory,
+        Math.min(18L << 20, memory / 2),
         0.05,
         0,
         0,

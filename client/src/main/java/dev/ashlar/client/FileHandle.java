@@ -11,15 +11,18 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
+import java.io.Closeable;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * A file opened by {@link AshlarFileSystem#open} or {@link AshlarFileSystem#create}; release it
- * there. Thread-safe: writes take turns, while reads run in parallel with each other, with writes
+ * A file opened by {@link AshlarFileSystem#open} or {@link AshlarFileSystem#create}; close it when
+ * done. Thread-safe: writes take turns, while reads run in parallel with each other, with writes
  * and with fsync.
  */
-public final class FileHandle {
+public final class FileHandle implements Closeable {
   private final OpenMode mode;
   private final ReadableFile file;
+  private final AtomicBoolean closed = new AtomicBoolean();
 
   FileHandle(OpenMode mode, ReadableFile file) {
     this.mode = mode;
@@ -51,6 +54,27 @@ public final class FileHandle {
   /** The size of the file, including this handle's unpublished changes. */
   public long size() {
     return file.size();
+  }
+
+  /**
+   * Syncs the file and gives its lease back, like {@link AshlarFileSystem#release}. Does nothing if
+   * the handle is closed already.
+   */
+  @Override
+  public void close() throws AshlarException {
+    if (!closed.getAndSet(true)) {
+      file.release();
+    }
+  }
+
+  void release() throws AshlarException {
+    closed.set(true);
+    file.release();
+  }
+
+  void abort() {
+    closed.set(true);
+    file.close();
   }
 
   ReadableFile file() {

@@ -82,7 +82,7 @@ final class Kernels {
       List<Scheme> schemes = schemes();
       if (schemes.isEmpty()) {
         LOG.log(
-            System.Logger.Level.WARNING,
+            System.Logger.Level.DEBUG,
             "Erasure coding runs without the Vector API, at a half to a fifth of its speed: start Java with --add-modules="
                 + MODULE);
         return SCALAR;

@@ -141,7 +141,8 @@ public final class EventLoops implements AutoCloseable {
   private static boolean wantsEpoll() {
     String wanted = System.getProperty("ashlar.transport", "auto").toLowerCase(Locale.ROOT);
     return switch (wanted) {
-      case "auto" -> Epoll.isAvailable();
+      // Without native access, loading the epoll library makes the JVM print warnings.
+      case "auto" -> Epoll.class.getModule().isNativeAccessEnabled() && Epoll.isAvailable();
       case "nio" -> false;
       case "epoll" -> {
         Epoll.ensureAvailability();

@@ -1,11 +1,11 @@
 package dev.ashlar.master.state.table;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
@@ -76,29 +76,10 @@ public final class Inodes {
   }
 
   public static void validName(String name) {
-    if (name.isEmpty()
-        || name.equals(".")
-        || name.equals("..")
-        || name.indexOf('/') >= 0
-        || name.indexOf('\0') >= 0) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          "'"
-              + name.replace('\0', '?')
-              + "' cannot be the name of a file: it must not be empty, '.' or '..', nor contain '/' or NUL");
-    }
-    byte[] bytes = name.getBytes(UTF_8);
-    if (bytes.length > Keys.MAX_NAME_BYTES) {
-      throw new Refusal(
-          ErrorCode.NAME_TOO_LONG,
-          "A name of "
-              + bytes.length
-              + " bytes is too long: at most "
-              + Keys.MAX_NAME_BYTES
-              + " are allowed");
-    }
-    if (!new String(bytes, UTF_8).equals(name)) {
-      throw new Refusal(ErrorCode.INVALID, "A name must be valid Unicode text");
+    try {
+      FileNames.check(name);
+    } catch (AshlarException e) {
+      throw new Refusal(e.code(), String.valueOf(e.getMessage()));
     }
   }
 
