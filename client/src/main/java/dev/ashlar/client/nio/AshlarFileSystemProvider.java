@@ -1,0 +1,238 @@
+package dev.ashlar.client.nio;
+
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.channels.FileChannel;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.AccessMode;
+import java.nio.file.CopyOption;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileStore;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystemAlreadyExistsException;
+import java.nio.file.FileSystemNotFoundException;
+import java.nio.file.FileSystems;
+import java.nio.file.LinkOption;
+import java.nio.file.NotLinkException;
+import java.nio.file.OpenOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.FileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.UserDefinedFileAttributeView;
+import java.nio.file.spi.FileSystemProvider;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The provider for {@code ashlar://host:port/path}. The JDK finds it on the class path.
+ *
+ * <p>{@link Path#of(URI)} connects on first use. To choose settings, first call {@link
+ * FileSystems#newFileSystem(URI, Map)} with a {@link ClientConfig} under the key {@code "config"}.
+ */
+public final class AshlarFileSystemProvider extends FileSystemProvider {
+  private final Map<String, ClusterFileSystem> fileSystems = new HashMap<>();
+
+  /** Creates a provider without connections. */
+  public AshlarFileSystemProvider() {}
+
+  @Override
+  public String getScheme() {
+    return "ashlar";
+  }
+
+  private String authority(URI uri) {
+    String authority = uri.getRawAuthority();
+    if (!getScheme().equalsIgnoreCase(uri.getScheme())
+        || authority == null
+        || authority.contains("@")
+        || uri.getQuery() != null
+        || uri.getFragment() != null) {
+      throw new IllegalArgumentException("Expected ashlar://host:port/path, but got " + uri);
+    }
+    return uri.getHost() != null && uri.getPort() < 0
+        ? uri.getHost() + ":" + ClientConfig.DEFAULT_PORT
+        : authority;
+  }
+
+  @Override
+  public synchronized FileSystem newFileSystem(URI uri, Map<String, ?> env) throws IOException {
+    String authority = authority(uri);
+    if (fileSystems.containsKey(authority)) {
+      throw new FileSystemAlreadyExistsException(uri.toString());
+    }
+    Object setting = env.isEmpty() ? ClientConfig.of(authority) : env.get("config");
+    if (env.size() > 1 || !(setting instanceof ClientConfig config)) {
+      throw new IllegalArgumentException(
+          "The only setting is \"config\", a ClientConfig, but got " + env.keySet());
+    }
+    ClusterFileSystem fs = new ClusterFileSystem(this, authority, config);
+    fileSystems.put(authority, fs);
+    return fs;
+  }
+
+  @Override
+  public synchronized FileSystem getFileSystem(URI uri) {
+    FileSystem fs = fileSystems.get(authority(uri));
+    if (fs == null) {
+      throw new FileSystemNotFoundException(uri.toString());
+    }
+    return fs;
+  }
+
+  synchronized void remove(String authority) {
+    fileSystems.remove(authority);
+  }
+
+  @Override
+  public synchronized Path getPath(URI uri) {
+    FileSystem fs = fileSystems.get(authority(uri));
+    try {
+      return (fs == null ? newFileSystem(uri, Map.of()) : fs).getPath("/" + uri.getPath());
+    } catch (IOException e) {
+      var failure = new FileSystemNotFoundException(uri + ": " + e.getMessage());
+      failure.initCause(e);
+      throw failure;
+    }
+  }
+
+  @Override
+  public FileChannel newFileChannel(
+      Path path, Set<? extends OpenOption> options, FileAttribute<?>... attrs) throws IOException {
+    return FileOpener.channel(ClusterPath.from(path), options, Permissions.initial(0644, attrs));
+  }
+
+  @Override
+  public SeekableByteChannel newByteChannel(
+      Path path, Set<? extends OpenOption> options, FileAttribute<?>... attrs) throws IOException {
+    return newFileChannel(path, options, attrs);
+  }
+
+  @Override
+  public InputStream newInputStream(Path path, OpenOption... options) throws IOException {
+    return FileOpener.stream(ClusterPath.from(path), Set.copyOf(List.of(options)));
+  }
+
+  @Override
+  public DirectoryStream<Path> newDirectoryStream(
+      Path dir, DirectoryStream.Filter<? super Path> filter) throws IOException {
+    ClusterPath path = ClusterPath.from(dir);
+    return path.getFileSystem().track(new ClusterDirectoryStream(path, filter));
+  }
+
+  @Override
+  public void createDirectory(Path dir, FileAttribute<?>... attrs) throws IOException {
+    Namespace.createDirectory(ClusterPath.from(dir), Permissions.initial(0755, attrs));
+  }
+
+  @Override
+  public void createSymbolicLink(Path link, Path target, FileAttribute<?>... attrs)
+      throws IOException {
+    if (attrs.length > 0) {
+      throw Errors.unsupported("initial attributes of a symbolic link");
+    }
+    Namespace.createSymbolicLink(ClusterPath.from(link), ClusterPath.from(target).toString());
+  }
+
+  @Override
+  public void createLink(Path link, Path existing) throws IOException {
+    Namespace.createLink(ClusterPath.from(link), ClusterPath.from(existing));
+  }
+
+  @Override
+  public Path readSymbolicLink(Path link) throws IOException {
+    ClusterPath path = ClusterPath.from(link);
+    Attr attr = Lookup.attr(path, false);
+    if (!Lookup.isLink(attr)) {
+      throw new NotLinkException(link.toString());
+    }
+    return path.getFileSystem().getPath(Lookup.linkTarget(path, attr));
+  }
+
+  @Override
+  public void delete(Path path) throws IOException {
+    Namespace.delete(ClusterPath.from(path));
+  }
+
+  @Override
+  public void copy(Path source, Path target, CopyOption... options) throws IOException {
+    Namespace.copy(ClusterPath.from(source), ClusterPath.from(target), List.of(options));
+  }
+
+  @Override
+  public void move(Path source, Path target, CopyOption... options) throws IOException {
+    Namespace.move(ClusterPath.from(source), ClusterPath.from(target), List.of(options));
+  }
+
+  @Override
+  public boolean isSameFile(Path first, Path second) throws IOException {
+    return first.equals(second)
+        || (first.getFileSystem() == second.getFileSystem()
+            && Lookup.attr(ClusterPath.from(first), true).inode()
+                == Lookup.attr(ClusterPath.from(second), true).inode());
+  }
+
+  @Override
+  public boolean isHidden(Path path) {
+    Path name = path.getFileName();
+    return name != null && name.toString().startsWith(".");
+  }
+
+  @Override
+  public FileStore getFileStore(Path path) throws IOException {
+    checkAccess(path);
+    return new ClusterFileStore(ClusterPath.from(path).getFileSystem());
+  }
+
+  /** Answers as for the superuser, because the library does not enforce permissions. */
+  @Override
+  public void checkAccess(Path path, AccessMode... modes) throws IOException {
+    Attr attr = Lookup.attr(ClusterPath.from(path), true);
+    if (List.of(modes).contains(AccessMode.EXECUTE)
+        && !attr.isDirectory()
+        && (attr.mode() & 0111) == 0) {
+      throw new AccessDeniedException(path.toString());
+    }
+  }
+
+  @Override
+  public <V extends FileAttributeView> @Nullable V getFileAttributeView(
+      Path path, Class<V> type, LinkOption... options) {
+    if (type == UserDefinedFileAttributeView.class) {
+      return type.cast(new UserView(ClusterPath.from(path), Lookup.follows(options)));
+    }
+    String name = PosixView.NAMES.get(type);
+    return name == null
+        ? null
+        : type.cast(new PosixView(name, ClusterPath.from(path), Lookup.follows(options)));
+  }
+
+  @Override
+  public <A extends BasicFileAttributes> A readAttributes(
+      Path path, Class<A> type, LinkOption... options) throws IOException {
+    if (!type.isAssignableFrom(PosixFileAttributes.class)) {
+      throw Errors.unsupported(type.getName());
+    }
+    return type.cast(Attributes.read(ClusterPath.from(path), Lookup.follows(options)));
+  }
+
+  @Override
+  public Map<String, Object> readAttributes(Path path, String attributes, LinkOption... options)
+      throws IOException {
+    return NamedAttributes.parse(attributes).read(ClusterPath.from(path), Lookup.follows(options));
+  }
+
+  @Override
+  public void setAttribute(Path path, String attribute, Object value, LinkOption... options)
+      throws IOException {
+    NamedAttributes.parse(attribute).write(ClusterPath.from(path), Lookup.follows(options), value);
+  }
+}

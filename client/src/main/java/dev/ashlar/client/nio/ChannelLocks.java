@@ -1,0 +1,108 @@
+package dev.ashlar.client.nio;
+
+import dev.ashlar.client.FileLocks;
+import dev.ashlar.client.LockOwner;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.channels.AsynchronousCloseException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** The held and requested locks of one file system. Java forbids them to overlap each other. */
+final class ChannelLocks {
+  /** How often a waiter checks whether its channel was closed. */
+  private static final Duration WAIT = Duration.ofSeconds(1);
+
+  private final FileLocks cluster;
+  private final Set<RangeLock> locks = ConcurrentHashMap.newKeySet();
+  private long lastId;
+
+  ChannelLocks(FileLocks cluster) {
+    this.cluster = cluster;
+  }
+
+  @Nullable FileLock acquire(
+      ClusterFileChannel channel, long start, long size, boolean shared, boolean wait)
+      throws IOException {
+    long length = size == 0 ? FileLocks.END - start : size;
+    RangeLock lock = reserve(channel, start, length, shared);
+    boolean granted = false;
+    try {
+      do {
+        granted =
+            channel
+                .io(() ->
+                    cluster.tryLock(
+                        lock.owner, start, start + length, !shared, wait ? WAIT : Duration.ZERO))
+                .isPresent();
+        if (!channel.isOpen()) {
+          lock.unlock();
+          throw new AsynchronousCloseException();
+        }
+      } while (wait && !granted);
+      return granted ? lock : null;
+    } finally {
+      if (!granted) {
+        locks.remove(lock);
+      }
+    }
+  }
+
+  private synchronized RangeLock reserve(
+      ClusterFileChannel channel, long start, long size, boolean shared) {
+    long inode = channel.attr().inode();
+    LockOwner owner =
+        new LockOwner(inode, LockOwner.Kind.RANGE, ++lastId, (int) ProcessHandle.current().pid());
+    RangeLock lock = new RangeLock(channel, start, size, shared, owner);
+    if (locks.stream()
+        .anyMatch(other -> other.owner.inode() == inode && other.overlaps(start, size))) {
+      throw new OverlappingFileLockException();
+    }
+    locks.add(lock);
+    return lock;
+  }
+
+  List<Closeable> releasesFor(FileChannel channel) {
+    return locks.stream()
+        .filter(lock -> lock.channel() == channel)
+        .<Closeable>map(lock -> lock::unlock)
+        .toList();
+  }
+
+  private final class RangeLock extends FileLock {
+    private final LockOwner owner;
+
+    RangeLock(FileChannel channel, long start, long size, boolean shared, LockOwner owner) {
+      super(channel, start, size, shared);
+      this.owner = owner;
+    }
+
+    @Override
+    public boolean isValid() {
+      return locks.contains(this) && cluster.holds(owner);
+    }
+
+    @Override
+    public void release() throws IOException {
+      if (!channel().isOpen()) {
+        throw new ClosedChannelException();
+      }
+      unlock();
+    }
+
+    void unlock() throws IOException {
+      try {
+        cluster.unlock(owner, 0, FileLocks.END);
+      } finally {
+        locks.remove(this);
+      }
+    }
+  }
+}

@@ -1,0 +1,271 @@
+package dev.ashlar.client.nio;
+
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.DSYNC;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.SYNC;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.MappedByteBuffer;
+import java.nio.channels.AsynchronousCloseException;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.FileLockInterruptionException;
+import java.nio.channels.NonReadableChannelException;
+import java.nio.channels.NonWritableChannelException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.channels.WritableByteChannel;
+import java.nio.file.OpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** A channel on an {@link OpenFile}. Calls that use the position take turns; others do not. */
+final class ClusterFileChannel extends FileChannel {
+  private static final int TRANSFER_BYTES = 1 << 20;
+
+  private final ClusterPath path;
+  private final OpenFile file;
+  private final Set<OpenOption> options;
+  private final Object positionLock = new Object();
+  private long position;
+
+  ClusterFileChannel(ClusterPath path, OpenFile file, Set<OpenOption> options) {
+    this.path = path;
+    this.file = file;
+    this.options = options;
+  }
+
+  Attr attr() {
+    return file.attr();
+  }
+
+  /** Runs a call. An interrupt closes the channel, as the contract of channels demands. */
+  <T> T io(Errors.Call<T> call) throws IOException {
+    check();
+    closeIfInterrupted();
+    try {
+      return call.call();
+    } catch (AshlarException e) {
+      closeIfInterrupted();
+      throw isOpen() ? Errors.translate(path, e) : new AsynchronousCloseException();
+    }
+  }
+
+  private void closeIfInterrupted() throws IOException {
+    if (Thread.currentThread().isInterrupted()) {
+      close();
+      throw new ClosedByInterruptException();
+    }
+  }
+
+  private void check(long... amounts) throws ClosedChannelException {
+    if (!isOpen()) {
+      throw new ClosedChannelException();
+    }
+    for (long amount : amounts) {
+      if (amount < 0) {
+        throw new IllegalArgumentException("Position or size out of range: " + amount);
+      }
+    }
+  }
+
+  private void require(OpenOption access, long... amounts) throws ClosedChannelException {
+    check(amounts);
+    if (!options.contains(access)) {
+      throw access == READ ? new NonReadableChannelException() : new NonWritableChannelException();
+    }
+  }
+
+  @Override
+  public int read(ByteBuffer target, long offset) throws IOException {
+    require(READ, offset);
+    if (target.isReadOnly()) {
+      throw new IllegalArgumentException("Read-only buffer");
+    }
+    return io(() -> target.hasRemaining() ? file.read(offset, target) : 0);
+  }
+
+  @Override
+  public int read(ByteBuffer target) throws IOException {
+    synchronized (positionLock) {
+      int count = read(target, position);
+      position += Math.max(0, count);
+      return count;
+    }
+  }
+
+  @Override
+  public long read(ByteBuffer[] targets, int offset, int length) throws IOException {
+    require(READ);
+    synchronized (positionLock) {
+      long total = 0;
+      for (ByteBuffer target : range(targets, offset, length)) {
+        total += Math.max(0, read(target));
+        if (target.hasRemaining()) {
+          return total == 0 ? -1 : total;
+        }
+      }
+      return total;
+    }
+  }
+
+  @Override
+  public int write(ByteBuffer source, long offset) throws IOException {
+    require(WRITE, offset);
+    int count = source.remaining();
+    if (count > 0) {
+      var _ = io(() -> options.contains(APPEND) ? file.append(source) : file.write(offset, source));
+    }
+    if (options.contains(SYNC) || options.contains(DSYNC)) {
+      force(true);
+    }
+    return count;
+  }
+
+  @Override
+  public int write(ByteBuffer source) throws IOException {
+    synchronized (positionLock) {
+      int start = source.position();
+      try {
+        return write(source, position);
+      } finally {
+        position += source.position() - start;
+      }
+    }
+  }
+
+  @Override
+  public long write(ByteBuffer[] sources, int offset, int length) throws IOException {
+    require(WRITE);
+    synchronized (positionLock) {
+      long total = 0;
+      for (ByteBuffer source : range(sources, offset, length)) {
+        total += write(source);
+      }
+      return total;
+    }
+  }
+
+  private static List<ByteBuffer> range(ByteBuffer[] buffers, int offset, int length) {
+    Objects.checkFromIndexSize(offset, length, buffers.length);
+    return Arrays.asList(buffers).subList(offset, offset + length);
+  }
+
+  @Override
+  public long position() throws IOException {
+    check();
+    synchronized (positionLock) {
+      return options.contains(APPEND) ? size() : position;
+    }
+  }
+
+  @Override
+  public FileChannel position(long newPosition) throws IOException {
+    check(newPosition);
+    synchronized (positionLock) {
+      position = newPosition;
+    }
+    return this;
+  }
+
+  @Override
+  public long size() throws IOException {
+    return io(file::size);
+  }
+
+  @Override
+  public FileChannel truncate(long size) throws IOException {
+    require(WRITE, size);
+    synchronized (positionLock) {
+      if (size < io(file::refresh).size()) {
+        var _ = io(() -> file.truncate(size));
+      }
+      position = Math.min(position, size);
+    }
+    return this;
+  }
+
+  @Override
+  public void force(boolean metaData) throws IOException {
+    var _ = io(file::sync);
+  }
+
+  @Override
+  public long transferTo(long offset, long count, WritableByteChannel target) throws IOException {
+    require(READ, offset, count);
+    long wanted = Math.clamp(size() - offset, 0, count);
+    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(wanted, TRANSFER_BYTES));
+    long done = 0;
+    while (done < wanted && read(room(buffer, wanted - done), offset + done) > 0) {
+      done += target.write(buffer.flip());
+      if (buffer.hasRemaining()) {
+        break;
+      }
+    }
+    return done;
+  }
+
+  @Override
+  public long transferFrom(ReadableByteChannel source, long offset, long count) throws IOException {
+    require(WRITE, offset, count);
+    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(count, TRANSFER_BYTES));
+    long done = 0;
+    while (done < count && source.read(room(buffer, count - done)) > 0) {
+      done += write(buffer.flip(), offset + done);
+    }
+    return done;
+  }
+
+  private static ByteBuffer room(ByteBuffer buffer, long limit) {
+    return buffer.clear().limit((int) Math.min(buffer.capacity(), limit));
+  }
+
+  @Override
+  public MappedByteBuffer map(MapMode mode, long offset, long size) {
+    throw Errors.unsupported("memory mapping, except through a mount");
+  }
+
+  @Override
+  public FileLock lock(long offset, long size, boolean shared) throws IOException {
+    require(shared ? READ : WRITE, offset, size);
+    try {
+      return Objects.requireNonNull(
+          path.getFileSystem().locks().acquire(this, offset, size, shared, true));
+    } catch (ClosedByInterruptException e) {
+      throw new FileLockInterruptionException();
+    }
+  }
+
+  @Override
+  public @Nullable FileLock tryLock(long offset, long size, boolean shared) throws IOException {
+    require(shared ? READ : WRITE, offset, size);
+    return path.getFileSystem().locks().acquire(this, offset, size, shared, false);
+  }
+
+  @Override
+  protected void implCloseChannel() throws IOException {
+    boolean interrupted = Thread.interrupted(); // a pending interrupt must not drop buffered writes
+    List<Closeable> steps = new ArrayList<>(path.getFileSystem().locks().releasesFor(this));
+    steps.addFirst(file);
+    try {
+      Errors.run(path, () -> ClusterFileSystem.closeAll(steps));
+    } finally {
+      path.getFileSystem().untrack(this);
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

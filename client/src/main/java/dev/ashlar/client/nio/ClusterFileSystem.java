@@ -1,0 +1,170 @@
+package dev.ashlar.client.nio;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.ClosedFileSystemException;
+import java.nio.file.FileStore;
+import java.nio.file.FileSystem;
+import java.nio.file.Path;
+import java.nio.file.PathMatcher;
+import java.nio.file.WatchService;
+import java.nio.file.attribute.UserPrincipalLookupService;
+import java.nio.file.spi.FileSystemProvider;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+
+/** One connection to a cluster. It owns the channels, streams and watch services opened on it. */
+final class ClusterFileSystem extends FileSystem {
+  private final AshlarFileSystemProvider provider;
+  private final String authority;
+  private final AshlarFileSystem client;
+  private final PosixFileSystem posix;
+  private final Owner owner;
+  private final ChannelLocks locks;
+  private final Set<Closeable> resources = ConcurrentHashMap.newKeySet();
+  private volatile boolean open = true;
+
+  ClusterFileSystem(AshlarFileSystemProvider provider, String authority, ClientConfig config)
+      throws IOException {
+    this.provider = provider;
+    this.authority = authority;
+    this.client = AshlarFileSystem.connect(config);
+    this.posix = new PosixFileSystem(client);
+    this.owner = new Owner(config.uid(), config.gid());
+    this.locks = new ChannelLocks(posix.locks());
+  }
+
+  AshlarFileSystem client() {
+    checkOpen();
+    return client;
+  }
+
+  PosixFileSystem posix() {
+    checkOpen();
+    return posix;
+  }
+
+  Owner owner() {
+    return owner;
+  }
+
+  ChannelLocks locks() {
+    return locks;
+  }
+
+  synchronized <T extends Closeable> T track(T resource) {
+    checkOpen();
+    resources.add(resource);
+    return resource;
+  }
+
+  void untrack(Closeable resource) {
+    resources.remove(resource);
+  }
+
+  private void checkOpen() {
+    if (!open) {
+      throw new ClosedFileSystemException();
+    }
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    if (!open) {
+      return;
+    }
+    open = false;
+    provider.remove(authority);
+    try (client;
+        posix) {
+      closeAll(List.copyOf(resources));
+    }
+  }
+
+  /** Closes every resource, then throws the first failure. */
+  static void closeAll(List<Closeable> all) throws IOException {
+    IOException first = null;
+    for (Closeable resource : all) {
+      try {
+        resource.close();
+      } catch (IOException e) {
+        if (first == null) {
+          first = e;
+        } else {
+          first.addSuppressed(e);
+        }
+      }
+    }
+    if (first != null) {
+      throw first;
+    }
+  }
+
+  @Override
+  public FileSystemProvider provider() {
+    return provider;
+  }
+
+  @Override
+  public boolean isOpen() {
+    return open;
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return false;
+  }
+
+  @Override
+  public String getSeparator() {
+    return "/";
+  }
+
+  @Override
+  public Iterable<Path> getRootDirectories() {
+    return List.of(getPath("/"));
+  }
+
+  @Override
+  public Iterable<FileStore> getFileStores() {
+    return List.of(new ClusterFileStore(this));
+  }
+
+  @Override
+  public Set<String> supportedFileAttributeViews() {
+    return Set.of("basic", "owner", "posix", "user");
+  }
+
+  @Override
+  public Path getPath(String first, String... more) {
+    List<String> parts =
+        Stream.concat(Stream.of(first), Stream.of(more)).filter(part -> !part.isEmpty()).toList();
+    return new ClusterPath(this, String.join("/", parts));
+  }
+
+  @Override
+  public PathMatcher getPathMatcher(String syntaxAndPattern) {
+    return PathMatchers.parse(syntaxAndPattern);
+  }
+
+  @Override
+  public UserPrincipalLookupService getUserPrincipalLookupService() {
+    return new Principals();
+  }
+
+  @Override
+  public WatchService newWatchService() {
+    return track(new ClusterWatchService(this));
+  }
+
+  @Override
+  public String toString() {
+    return provider.getScheme() + "://" + authority;
+  }
+}

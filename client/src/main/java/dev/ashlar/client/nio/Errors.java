@@ -1,0 +1,60 @@
+package dev.ashlar.client.nio;
+
+import dev.ashlar.protocol.AshlarException;
+import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** Translates the library's errors into the JDK's exceptions, with the original as the cause. */
+final class Errors {
+  interface Call<T extends @Nullable Object> {
+    T call() throws IOException;
+  }
+
+  interface Action {
+    void run() throws IOException;
+  }
+
+  private Errors() {}
+
+  static <T> T call(Path path, Call<T> call) throws IOException {
+    try {
+      return call.call();
+    } catch (AshlarException e) {
+      throw translate(path, e);
+    }
+  }
+
+  static void run(Path path, Action action) throws IOException {
+    try {
+      action.run();
+    } catch (AshlarException e) {
+      throw translate(path, e);
+    }
+  }
+
+  static IOException translate(Path path, AshlarException cause) {
+    String file = path.toString();
+    IOException translated =
+        switch (cause.code()) {
+          case NOT_FOUND -> new NoSuchFileException(file);
+          case EXISTS -> new FileAlreadyExistsException(file);
+          case NOT_EMPTY -> new DirectoryNotEmptyException(file);
+          default -> failure(path, String.valueOf(cause.getMessage()));
+        };
+    translated.initCause(cause);
+    return translated;
+  }
+
+  static FileSystemException failure(Path path, String reason) {
+    return new FileSystemException(path.toString(), null, reason);
+  }
+
+  static UnsupportedOperationException unsupported(Object feature) {
+    return new UnsupportedOperationException("Ashlar does not support " + feature);
+  }
+}

@@ -1,0 +1,120 @@
+package dev.ashlar.client.nio;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.Channels;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.OpenOption;
+import java.nio.file.StandardOpenOption;
+import java.util.HashSet;
+import java.util.Set;
+
+/** Interprets open options. */
+final class FileOpener {
+  private static final int MIN_BUFFER_BYTES = 8 << 10;
+  private static final int MAX_BUFFER_BYTES = 1 << 20;
+
+  private FileOpener() {}
+
+  /** Buffered, because every read of a channel is a request to the cluster. */
+  static InputStream stream(ClusterPath path, Set<OpenOption> options) throws IOException {
+    if (options.contains(WRITE) || options.contains(APPEND)) {
+      throw Errors.unsupported("WRITE or APPEND for an input stream");
+    }
+    ClusterFileChannel channel = channel(path, options, 0);
+    return new BufferedInputStream(
+        Channels.newInputStream(channel),
+        Math.clamp(channel.attr().size(), MIN_BUFFER_BYTES, MAX_BUFFER_BYTES));
+  }
+
+  static ClusterFileChannel channel(ClusterPath path, Set<? extends OpenOption> given, int mode)
+      throws IOException {
+    Set<OpenOption> options = complete(given);
+    OpenFile file = Errors.call(path, () -> open(path, options, mode));
+    try {
+      if (options.contains(TRUNCATE_EXISTING) && file.attr().size() > 0) {
+        Errors.run(path, () -> file.truncate(0));
+      }
+      if (options.contains(DELETE_ON_CLOSE)) {
+        Namespace.delete(path);
+      }
+      return path.getFileSystem().track(new ClusterFileChannel(path, file, options));
+    } catch (IOException | RuntimeException e) {
+      file.closeInBackground();
+      throw e;
+    }
+  }
+
+  /** Adds the implied options and removes those without effect. */
+  private static Set<OpenOption> complete(Set<? extends OpenOption> given) {
+    for (OpenOption option : given) {
+      if (!(option instanceof StandardOpenOption) && option != NOFOLLOW_LINKS) {
+        throw Errors.unsupported(option);
+      }
+    }
+    Set<OpenOption> options = new HashSet<>(given);
+    if (options.contains(APPEND)) {
+      if (options.contains(READ) || options.contains(TRUNCATE_EXISTING)) {
+        throw new IllegalArgumentException("APPEND excludes READ and TRUNCATE_EXISTING");
+      }
+      options.add(WRITE);
+    }
+    if (!options.contains(WRITE)) {
+      options.add(READ);
+      options.removeAll(Set.of(CREATE, CREATE_NEW, TRUNCATE_EXISTING));
+    }
+    if (options.contains(DELETE_ON_CLOSE)) {
+      options.add(NOFOLLOW_LINKS);
+    }
+    return options;
+  }
+
+  private static OpenFile open(ClusterPath start, Set<OpenOption> options, int mode)
+      throws IOException {
+    ClusterFileSystem fs = start.getFileSystem();
+    boolean exclusive = options.contains(CREATE_NEW);
+    ClusterPath path = start;
+    for (int step = 0; step <= Lookup.MAX_LINKS; step++) {
+      Attr attr = exclusive ? null : Lookup.find(path);
+      if (attr == null) {
+        if (!exclusive && !options.contains(CREATE)) {
+          throw new NoSuchFileException(start.toString());
+        }
+        Lookup.Entry entry = Lookup.newEntry(path);
+        return fs.posix().create(entry.parent(), entry.name(), mode, fs.owner(), exclusive);
+      }
+      if (Lookup.isLink(attr) && !options.contains(NOFOLLOW_LINKS)) {
+        path = ClusterPath.from(path.resolveSibling(Lookup.linkTarget(path, attr)));
+      } else if (NodeType.of(attr) != NodeType.FILE) {
+        throw Errors.failure(start, attr.isDirectory() ? "Is a directory" : "Not a regular file");
+      } else {
+        try {
+          return fs.posix()
+              .open(attr.inode(), options.contains(WRITE) ? OpenMode.WRITE : OpenMode.READ);
+        } catch (AshlarException e) {
+          // NOT_FOUND: the file was replaced or deleted since the lookup, so look again.
+          if (e.code() != ErrorCode.NOT_FOUND) {
+            throw e;
+          }
+        }
+      }
+    }
+    throw Lookup.tooManyLinks(start);
+  }
+}

@@ -1,0 +1,193 @@
+package dev.ashlar.client.nio;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.FileReader;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.CopyOption;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+
+/** Creates, deletes, copies and moves directory entries. */
+final class Namespace {
+  private Namespace() {}
+
+  static void createDirectory(ClusterPath path, int mode) throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    Lookup.Entry entry = Lookup.newEntry(path);
+    Errors.run(path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
+  }
+
+  static void createSymbolicLink(ClusterPath path, String target) throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    Lookup.Entry entry = Lookup.newEntry(path);
+    Errors.run(path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
+  }
+
+  static void createLink(ClusterPath path, ClusterPath existing) throws IOException {
+    if (path.getFileSystem() != existing.getFileSystem()) {
+      throw Errors.failure(path, "A hard link cannot cross file systems");
+    }
+    long inode = Lookup.attr(existing, false).inode();
+    Lookup.Entry entry = Lookup.newEntry(path);
+    if (Lookup.find(path) != null) {
+      throw new FileAlreadyExistsException(path.toString());
+    }
+    Errors.run(path, () -> path.getFileSystem().client().link(inode, entry.parent(), entry.name()));
+  }
+
+  static void delete(ClusterPath path) throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    Lookup.Entry entry = Lookup.entry(path);
+    if (Lookup.attr(path, false).isDirectory()) {
+      Errors.run(path, () -> fs.client().rmdir(entry.parent(), entry.name()));
+    } else {
+      Errors.run(path, () -> fs.posix().unlink(entry.parent(), entry.name()));
+    }
+  }
+
+  static void move(ClusterPath source, ClusterPath target, List<CopyOption> options)
+      throws IOException {
+    checkOptions(options, ATOMIC_MOVE);
+    boolean atomic = options.contains(ATOMIC_MOVE);
+    boolean replace = atomic || options.contains(REPLACE_EXISTING);
+    if (source.getFileSystem() != target.getFileSystem()) {
+      if (atomic) {
+        throw new AtomicMoveNotSupportedException(
+            source.toString(), target.toString(), "The file systems differ");
+      }
+      moveAcross(source, target, options);
+      return;
+    }
+    Lookup.Entry from = Lookup.entry(source);
+    Attr attr = Lookup.attr(source, false);
+    Lookup.Entry to = Lookup.entry(target);
+    Attr old = atomic ? null : Lookup.find(target);
+    if (old != null) {
+      if (old.inode() == attr.inode()) {
+        return;
+      }
+      prepareTarget(target, replace, old.isDirectory() || attr.isDirectory());
+    }
+    Errors.run(
+        target,
+        () ->
+            source
+                .getFileSystem()
+                .posix()
+                .rename(from.parent(), from.name(), to.parent(), to.name(), !replace, false));
+  }
+
+  private static void moveAcross(ClusterPath source, ClusterPath target, List<CopyOption> options)
+      throws IOException {
+    Attr attr = Lookup.attr(source, false);
+    if (attr.isDirectory()
+        && !Errors.call(source, () -> source.getFileSystem().client().readdir(attr.inode(), "", 1))
+            .entries()
+            .isEmpty()) {
+      throw new DirectoryNotEmptyException(source.toString());
+    }
+    List<CopyOption> copyOptions = new ArrayList<>(options);
+    Collections.addAll(copyOptions, COPY_ATTRIBUTES, NOFOLLOW_LINKS);
+    copy(source, target, copyOptions);
+    // Two addresses can lead to one cluster, where the copy may have replaced the source itself.
+    if (Lookup.attr(source, false).inode() == attr.inode()) {
+      delete(source);
+    }
+  }
+
+  static void copy(ClusterPath source, ClusterPath target, List<CopyOption> options)
+      throws IOException {
+    checkOptions(options, COPY_ATTRIBUTES);
+    boolean replace = options.contains(REPLACE_EXISTING);
+    Attr attr = Lookup.attr(source, !options.contains(NOFOLLOW_LINKS));
+    NodeType type = NodeType.of(attr);
+    if (type.isSpecial()) {
+      throw Errors.failure(source, "A special file can be copied only through a mount");
+    }
+    String link = Lookup.isLink(attr) ? Lookup.linkTarget(source, attr) : "";
+    Map<String, byte[]> xattrs =
+        options.contains(COPY_ATTRIBUTES)
+            ? new UserView(source, !Lookup.isLink(attr)).readAll()
+            : Map.of();
+    Attr old = Lookup.find(target);
+    if (old != null) {
+      if (source.getFileSystem() == target.getFileSystem() && old.inode() == attr.inode()) {
+        return;
+      }
+      prepareTarget(target, replace, old.isDirectory() || type != NodeType.FILE);
+    }
+    switch (type) {
+      case DIRECTORY -> createDirectory(target, attr.mode() & 0777);
+      case SYMLINK -> createSymbolicLink(target, link);
+      default -> Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, replace));
+    }
+    if (options.contains(COPY_ATTRIBUTES)) {
+      for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+        new UserView(target, false).write(xattr.getKey(), ByteBuffer.wrap(xattr.getValue()));
+      }
+      AttrChange change =
+          AttrChange.NONE
+              .uid(attr.uid())
+              .gid(attr.gid())
+              .accessedNs(attr.accessedNs())
+              .modifiedNs(attr.modifiedNs());
+      new PosixView("posix", target, false)
+          .change(Lookup.isLink(attr) ? change : change.mode(attr.mode()));
+    }
+  }
+
+  private static void copyFile(
+      ClusterFileSystem from, Attr attr, ClusterPath target, boolean replace) throws IOException {
+    Lookup.Entry entry = Lookup.newEntry(target);
+    StageOptions options = StageOptions.DEFAULT.withMode(attr.mode() & 0777).withReplace(replace);
+    try (OpenFile file = from.posix().open(attr.inode(), OpenMode.READ)) {
+      var _ = file.sync(); // the copy includes what other channels have buffered
+    }
+    if (from == target.getFileSystem()) {
+      var _ = from.client().cloneFile(attr.inode(), entry.parent(), entry.name(), options);
+      return;
+    }
+    try (FileReader in = from.client().reader(attr.inode());
+        FileWriter out =
+            target.getFileSystem().client().stage(entry.parent(), entry.name(), options)) {
+      in.transferTo(out);
+      var _ = out.commit();
+    }
+  }
+
+  /** An existing target is deleted first only if it cannot be replaced atomically. */
+  private static void prepareTarget(ClusterPath target, boolean replace, boolean deleteFirst)
+      throws IOException {
+    if (!replace) {
+      throw new FileAlreadyExistsException(target.toString());
+    }
+    if (deleteFirst) {
+      delete(target);
+    }
+  }
+
+  private static void checkOptions(List<CopyOption> options, CopyOption alsoAllowed) {
+    for (CopyOption option : options) {
+      if (option != REPLACE_EXISTING && option != NOFOLLOW_LINKS && option != alsoAllowed) {
+        throw Errors.unsupported(option + " for this operation");
+      }
+    }
+  }
+}

@@ -1,0 +1,249 @@
+package dev.ashlar.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.WRITE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.ClosedFileSystemException;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The library as an application uses it, mostly through java.nio.file. */
+@Tag("extended")
+class JavaLibraryTest {
+  @TempDir static Path clusterDir;
+  private static InProcessCluster cluster;
+  private static String masters;
+  private Path dir;
+
+  /** The same directory through a second client. */
+  private Path other;
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(clusterDir, 1, 3);
+    cluster.start();
+    // Given a single loopback address, a client would also try the neighboring ports.
+    masters = cluster.address() + "," + cluster.address();
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  @BeforeEach
+  void connect() throws IOException {
+    dir = Files.createTempDirectory(Path.of(URI.create("ashlar://" + masters)), "test");
+    other =
+        FileSystems.newFileSystem(
+                URI.create("ashlar://" + cluster.address()),
+                Map.of("config", ClientConfig.of(masters)))
+            .getPath(dir.toString());
+  }
+
+  @AfterEach
+  void disconnect() throws IOException {
+    dir.getFileSystem().close();
+    other.getFileSystem().close();
+  }
+
+  @Test
+  void randomOperationsMatchTheDefaultFileSystem(@TempDir Path temp) throws Exception {
+    Path local = temp.toRealPath();
+    Random seeds = new Random(Long.getLong("ashlar.nio.seed", 1));
+    for (int step = 0; step < 400; step++) {
+      long seed = seeds.nextLong();
+      String before = "step " + step + " on " + RandomFileOperations.tree(local);
+      assertEquals(
+          RandomFileOperations.onFiles(local, seed),
+          RandomFileOperations.onFiles(dir, seed),
+          before);
+    }
+    assertEquals(RandomFileOperations.tree(local), RandomFileOperations.tree(other));
+  }
+
+  @Test
+  void pathsMatchTheDefaultFileSystem() throws Exception {
+    for (long seed : new Random(1).longs(2000).toArray()) {
+      assertEquals(
+          RandomFileOperations.onPaths(clusterDir, seed), RandomFileOperations.onPaths(dir, seed));
+    }
+    Path odd = dir.resolve("e\u0301 %41?#");
+    assertEquals(odd, Path.of(odd.toUri()));
+  }
+
+  @Test
+  void copiesAndMovesKeepContentAndAttributes(@TempDir Path local) throws IOException {
+    Path file =
+        Files.copy(
+            Files.writeString(local.resolve("in"), "text"), dir.resolve("a"), COPY_ATTRIBUTES);
+    Files.setAttribute(file, "user:color", UTF_8.encode("red"));
+    Files.setOwner(
+        file, dir.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName("42"));
+    Path moved = Files.move(file, Files.writeString(dir.resolve("b"), "old"), ATOMIC_MOVE);
+    Files.move(moved, other.resolve("b"), REPLACE_EXISTING); // onto itself
+    Path last = Files.move(moved, other.resolve("c"));
+    assertTrue(Files.notExists(file) && Files.notExists(moved));
+    assertEquals("42", Files.getOwner(last).getName());
+    assertEquals("red", new String((byte[]) Files.getAttribute(last, "user:color"), UTF_8));
+    assertEquals("text", Files.readString(Files.copy(last, local.resolve("out"))));
+  }
+
+  @Test
+  void locksExcludeOtherClientsUntilTheChannelCloses() throws IOException {
+    try (FileChannel second = FileChannel.open(other.resolve("f"), CREATE, WRITE)) {
+      try (FileChannel first = FileChannel.open(dir.resolve("f"), WRITE)) {
+        assertTrue(first.lock(0, 10, false).isValid());
+        assertThrows(OverlappingFileLockException.class, first::tryLock);
+        assertNull(second.tryLock());
+        second.lock(10, 10, false).release();
+      }
+      assertNotNull(second.tryLock());
+    }
+  }
+
+  @Test
+  void interruptsAndClosingTheFileSystemKeepBufferedWrites() throws IOException {
+    FileChannel channel = FileChannel.open(dir.resolve("f"), CREATE, WRITE);
+    channel.write(UTF_8.encode("one"));
+    Thread.currentThread().interrupt();
+    assertThrows(ClosedByInterruptException.class, channel::size);
+    assertTrue(Thread.interrupted());
+    FileChannel.open(dir.resolve("f"), APPEND).write(UTF_8.encode("two"));
+    dir.getFileSystem().close();
+    assertThrows(ClosedFileSystemException.class, () -> Files.size(dir));
+    assertEquals("onetwo", Files.readString(other.resolve("f")));
+  }
+
+  @Test
+  void watchServiceSeesAnotherClient() throws Exception {
+    try (WatchService service = dir.getFileSystem().newWatchService()) {
+      WatchKey key = dir.register(service, ENTRY_CREATE, ENTRY_MODIFY, ENTRY_DELETE);
+      Files.delete(Files.writeString(other.resolve("f"), "text"));
+      Files.delete(other);
+      assertEquals(key, service.poll(60, TimeUnit.SECONDS));
+      InProcessCluster.await("the key to end", () -> !key.isValid());
+      assertEquals(
+          List.of("ENTRY_CREATE f", "ENTRY_MODIFY f", "ENTRY_DELETE f"),
+          key.pollEvents().stream().map(e -> e.kind() + " " + e.context()).distinct().toList());
+    }
+  }
+
+  @Test
+  void handlesCloseAndBadNamesFailBeforeAnyData() throws IOException {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(masters))) {
+      try (FileHandle file = fs.create(Attr.ROOT, "handle", 0644, true, "")) {
+        fs.append(file, UTF_8.encode("text"));
+      }
+      assertEquals("text", Files.readString(dir.resolve("/handle")));
+      StageOptions options = StageOptions.DEFAULT.withReplace(false);
+      assertEquals(
+          ErrorCode.INVALID,
+          assertThrows(AshlarException.class, () -> fs.stage(Attr.ROOT, "a/b", options)).code());
+      Map.of(
+              "/handle",
+              ErrorCode.EXISTS,
+              "/no/f",
+              ErrorCode.NOT_FOUND,
+              dir.toString(),
+              ErrorCode.IS_DIRECTORY,
+              "/" + "x".repeat(256),
+              ErrorCode.NAME_TOO_LONG)
+          .forEach((path, code) ->
+              assertEquals(
+                  code, assertThrows(AshlarException.class, () -> fs.stage(path, options)).code()));
+    }
+  }
+
+  @Test
+  void aSmallJvmWithoutFlagsWritesLargeFilesSilently(@TempDir Path local) throws Exception {
+    List<String> classPath =
+        Stream.of(System.getProperty("java.class.path").split(":", -1))
+            .filter(entry -> !entry.contains("slf4j-jdk14"))
+            .toList();
+    Path output = local.resolve("output");
+    ProcessBuilder builder =
+        new ProcessBuilder(
+            System.getProperty("java.home") + "/bin/java",
+            "-Xmx64m",
+            "-cp",
+            String.join(":", classPath),
+            Application.class.getName(),
+            masters);
+    builder.environment().keySet().removeAll(Set.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"));
+    Process process = builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
+    try {
+      assertTrue(process.waitFor(3, TimeUnit.MINUTES));
+      assertEquals("", Files.readString(output));
+      assertEquals(0, process.exitValue());
+      assertEquals(200L << 20, Files.size(dir.resolve("/copy")));
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  /** Puts 200 MiB, then copies them through streams. */
+  static final class Application {
+    private Application() {}
+
+    public static void main(String[] args) throws IOException {
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(args[0]));
+          FileWriter out = fs.stage("/large", StageOptions.DEFAULT)) {
+        ByteBuffer block = ByteBuffer.allocate(1 << 20);
+        new Random(1).nextBytes(block.array());
+        for (int i = 0; i < 200; i++) {
+          out.write(block.clear());
+        }
+        out.commit();
+      }
+      Path large = Path.of(URI.create("ashlar://" + args[0] + "/large"));
+      try (InputStream in = Files.newInputStream(large)) {
+        Files.copy(in, large.resolveSibling("copy"));
+      }
+    }
+  }
+}
