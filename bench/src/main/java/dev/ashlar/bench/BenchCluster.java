@@ -129,7 +129,7 @@ final class BenchCluster implements AutoCloseable {
     return execute(command);
   }
 
-  private Timed execute(List<String> arguments) throws IOException {
+  Timed execute(List<String> arguments) throws IOException {
     List<String> command =
         new ArrayList<>(
             List.of("bash", "-c", "TIMEFORMAT='%R %U %S'; time \"$@\" >/dev/null", "time"));

@@ -185,7 +185,7 @@ final class Cases {
     }
   }
 
-  private static void dropCaches() {
+  static void dropCaches() {
     try {
       Files.writeString(Path.of("/proc/sys/vm/drop_caches"), "1");
     } catch (IOException e) {

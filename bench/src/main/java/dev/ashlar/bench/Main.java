@@ -31,13 +31,15 @@ public final class Main {
           "start",
           "machine");
 
-  /** Not among the default cases: it needs fio and has its own default cluster. */
+  // Not among the default cases: these need fio and have their own default cluster.
+  private static final String MOUNT = "mount";
   private static final String VOLUME = "volume";
 
   private static final String USAGE =
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
              ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
+             ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
@@ -49,11 +51,12 @@ public final class Main {
         --files N        number of small files, default 2000
         --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3
-        --seconds N      volume: duration of each timed workload, default 10
+        --seconds N      volume, mount: duration of each timed workload, default 10
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
+        --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 6
-        --policy P       default rs-6-3; for volume rs-4-2
+        --servers N      default 10; for volume and mount 6
+        --policy P       default rs-6-3; for volume and mount rs-4-2
         --port P         first port of the cluster, default 7920
         --dir D          directory of the cluster, default a temporary directory
         --json           one object per line
@@ -81,7 +84,7 @@ public final class Main {
     for (String name :
         List.of(
             "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir",
-            "seconds", "writes")) {
+            "seconds", "writes", "tree")) {
       options.addOption(null, name, true, "");
     }
     return options.addOption(null, "json", false, "");
@@ -115,19 +118,18 @@ public final class Main {
       }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       for (String c : cases) {
-        if (!CASES.contains(c) && !c.equals(VOLUME)) {
+        if (!CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
           throw new ParseException(
               "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, or one of codec and planner alone");
+                  + ", volume, mount, or one of codec and planner alone");
         }
       }
-      boolean volume = cases.contains(VOLUME);
-      if (volume && !BenchGateway.fioIsInstalled()) {
-        throw new ParseException(
-            "The volume benchmark needs fio; install the package of that name");
+      boolean fio = cases.contains(VOLUME) || cases.contains(MOUNT);
+      if (fio && !Fio.isInstalled()) {
+        throw new ParseException("This benchmark needs fio; install the package of that name");
       }
       Path dir =
           line.hasOption("dir")
@@ -139,15 +141,16 @@ public final class Main {
               program,
               dir,
               number(line, "masters", 3),
-              number(line, "servers", volume ? 6 : 10),
-              line.getOptionValue("policy", volume ? "rs-4-2" : "rs-6-3"),
+              number(line, "servers", fio ? 6 : 10),
+              line.getOptionValue("policy", fio ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long) number(line, "size", 1024) << 20,
               number(line, "files", 2000),
               number(line, "threads", 8),
               number(line, "repeat", 3),
               number(line, "seconds", 10),
-              number(line, "writes", 1_000_000));
+              number(line, "writes", 1_000_000),
+              number(line, "tree", 500_000));
     } catch (ParseException e) {
       System.err.println("ashlar bench: " + e.getMessage() + " (see 'ashlar bench --help')");
       return 2;
@@ -193,6 +196,7 @@ public final class Main {
           case "failover" -> new FailoverCase(settings, cluster, out).run();
           case "machine" -> new MachineCase(settings, out).run(source);
           case "start" -> new StartCase(settings, cluster, out).run(source);
+          case MOUNT -> new MountCase(settings, cluster, out).run(source);
           case VOLUME -> new VolumeCase(settings, cluster, out).run(source);
           default -> throw new IllegalStateException(c);
         }

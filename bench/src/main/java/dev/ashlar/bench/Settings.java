@@ -13,6 +13,7 @@ import java.nio.file.Path;
  * @param repeat runs of the large cases; every run is shown
  * @param seconds duration of each timed volume workload
  * @param scatteredWrites number of writes to the thin volume
+ * @param treeFiles number of files that find visits on a mount
  */
 record Settings(
     String program,
@@ -26,4 +27,5 @@ record Settings(
     int threads,
     int repeat,
     int seconds,
-    int scatteredWrites) {}
+    int scatteredWrites,
+    int treeFiles) {}

@@ -154,4 +154,11 @@ record Usage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
     }
     return 0;
   }
+
+  static double peakResidentMib(long pid) throws IOException {
+    return Files.readAllLines(Path.of("/proc/" + pid + "/status")).stream()
+        .filter(line -> line.startsWith("VmHWM:"))
+        .mapToDouble(line -> Long.parseLong(line.replaceAll("\\D", "")) / 1024.0)
+        .sum();
+  }
 }

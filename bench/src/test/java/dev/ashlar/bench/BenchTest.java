@@ -29,7 +29,7 @@ final class BenchTest {
   @Test
   @Tag("extended")
   void volumeCaseRuns(@TempDir Path dir) throws Exception {
-    assumeTrue(BenchGateway.fioIsInstalled() || "true".equals(System.getenv("CI")), "needs fio");
+    assumeTrue(Fio.isInstalled() || "true".equals(System.getenv("CI")), "needs fio");
     measure(dir, "volume", "--seconds", "1", "--writes", "1000");
   }
 

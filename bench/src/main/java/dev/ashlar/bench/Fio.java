@@ -1,0 +1,66 @@
+package dev.ashlar.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** Runs fio and reads its results. */
+final class Fio {
+  private static final Duration JOB_TIMEOUT = Duration.ofHours(24);
+
+  // Columns of fio's terse output, version 3: two sections, and offsets within a section.
+  private static final int READ_SECTION = 5;
+  private static final int WRITE_SECTION = 46;
+  private static final int KIB_PER_SECOND = 1;
+  private static final int IOPS = 2;
+  private static final int PERCENTILES = 12;
+
+  private Fio() {}
+
+  static boolean isInstalled() {
+    return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":", -1))
+        .anyMatch(directory -> Files.isExecutable(Path.of(directory, "fio")));
+  }
+
+  /** Runs one job. A job that writes ends with a flush, which counts towards its time. */
+  static Result run(String name, List<String> job, Path output)
+      throws IOException, InterruptedException {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "fio", "--name=bench", "--minimal", "--percentile_list=50:99", "--end_fsync=1"));
+    command.addAll(job);
+    Process fio =
+        new ProcessBuilder(command)
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile())
+            .start();
+    try {
+      if (!fio.waitFor(JOB_TIMEOUT) || fio.exitValue() != 0) {
+        throw new IOException(String.join(" ", command) + " failed: " + Files.readString(output));
+      }
+    } finally {
+      fio.destroy();
+    }
+    String[] columns =
+        Files.readAllLines(output).stream()
+            .filter(line -> line.startsWith("3;"))
+            .findFirst()
+            .orElseThrow(() -> new IOException("fio printed no result"))
+            .split(";", -1);
+    int section = columns[WRITE_SECTION].equals("0") ? READ_SECTION : WRITE_SECTION;
+    return Result.of(name)
+        .with("IOPS", number(columns[section + IOPS]))
+        .with("MB/s", number(columns[section + KIB_PER_SECOND]) * 1024 / 1e6)
+        .with("p50-ms", number(columns[section + PERCENTILES]) / 1000)
+        .with("p99-ms", number(columns[section + PERCENTILES + 1]) / 1000);
+  }
+
+  private static double number(String column) {
+    return Double.parseDouble(column.substring(column.indexOf('=') + 1));
+  }
+}
