@@ -414,9 +414,9 @@ public final class ChunkServer implements AutoCloseable {
   }
 
   /**
-   * Has a disk's own thread do something, unless it is to do so already.
+   * Queues a job on a disk's own thread, unless the same job is already waiting there.
    *
-   * @param under the disks of which that is so
+   * @param under the disks on which it is waiting
    */
   private void chore(Set<Long> under, long disk, Runnable job) {
     if (!under.add(disk)) {
@@ -426,11 +426,8 @@ public final class ChunkServer implements AutoCloseable {
         tasks.chore(
             disk,
             () -> {
-              try {
-                job.run();
-              } finally {
-                under.remove(disk);
-              }
+              under.remove(disk); // a request that arrives during the job needs another run
+              job.run();
             });
     if (!taken) {
       under.remove(disk);
