@@ -156,8 +156,17 @@ final class LocalCluster implements AutoCloseable {
     run("wait-healthy", "--timeout", "150s").mustSucceed();
   }
 
+  /** Surplus blocks are collected in the background; any other problem fails at once. */
   void mustBeClean() {
-    run("fsck", "--verify").mustSucceed();
+    Await.until(
+        "surplus blocks are collected",
+        Duration.ofSeconds(90),
+        () -> {
+          Shell.Result fsck = run("fsck", "--verify");
+          boolean onlySurplus =
+              fsck.out().lines().anyMatch(l -> l.matches("problems +\\d+ unexpected"));
+          return !onlySurplus && fsck.mustSucceed().exit() == 0;
+        });
   }
 
   /** Names of all that was started; beside their files are hidden ones, which say when. */

@@ -457,7 +457,12 @@ public final class Fsck {
       cluster.pause(BETWEEN_LOOKS);
       garbage.removeIf(this::isSettled);
     }
-    garbage.forEach(this::unexpected);
+    for (Stranger left : garbage) {
+      // Rebalancing may have moved the block's slot back to this disk meanwhile.
+      if (cluster.fates(left.disk, List.of(left.entry)).contains(BlockFate.GARBAGE)) {
+        unexpected(left);
+      }
+    }
   }
 
   private void judge(long disk, List<BlockEntry> unneeded) throws IOException {

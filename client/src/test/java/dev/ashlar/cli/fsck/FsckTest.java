@@ -272,6 +272,13 @@ class FsckTest {
   }
 
   @Test
+  void aSurplusBlockThatBecomesNeededAgainIsNoProblem() throws IOException {
+    BlockKey returned = cluster.block(99, 0, 1, true);
+    cluster.whilePaused = () -> cluster.fates.put(returned, BlockFate.NEEDED);
+    assertTrue(run(false).clean(), told::toString);
+  }
+
+  @Test
   void aServerThatFallsSilentIsNotAskedAgain() throws IOException {
     cluster.block(99, 0, 1, true);
     List<String> pauses = new ArrayList<>();
