@@ -94,6 +94,8 @@
       <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
       <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version><configuration>
         <argLine>@{argLine} ${jvm.flags} -Dio.netty.leakDetection.level=paranoid</argLine>
+        <!-- File names are UTF-8 in any locale, as under bin/ashlar. -->
+        <environmentVariables><LC_ALL>C.UTF-8</LC_ALL></environmentVariables>
         <excludedGroups>${excluded.groups}</excludedGroups><trimStackTrace>false</trimStackTrace>
       </configuration></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version><configuration>
