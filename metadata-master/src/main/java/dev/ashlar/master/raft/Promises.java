@@ -317,11 +317,10 @@ final class Promises implements AutoCloseable {
     if (t != null) {
       t.interrupt();
     }
-    try {
+    try (channel) { // an interrupt must not leave the directory locked
       if (t != null) {
         var _ = t.join(java.time.Duration.ofSeconds(10));
       }
-      channel.close();
     } catch (IOException e) {
       LOG.warn("Cannot close {}: {}", file, e.toString());
     } catch (InterruptedException e) {

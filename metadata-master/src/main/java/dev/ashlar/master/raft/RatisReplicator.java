@@ -124,9 +124,13 @@ public final class RatisReplicator implements Replicator {
       server = null;
       return started;
     } catch (IOException | RuntimeException e) {
+      boolean interrupted = Thread.interrupted(); // a pending interrupt would cut the cleanup short
       machine.stopping();
       closeQuietly(server);
       promises.close();
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
       throw StartFailure.explain(setup, e);
     }
   }

@@ -1,0 +1,22 @@
+package dev.ashlar.master.raft;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class PromisesTest {
+  @Test
+  void closingOnAnInterruptedThreadUnlocksTheDirectory(@TempDir Path dir) throws IOException {
+    for (int attempt = 0; attempt < 20; attempt++) {
+      Promises promises = assertDoesNotThrow(() -> Promises.open(dir));
+      promises.begin("m1", -1, dir.resolve("current"), _ -> {});
+      Thread.currentThread().interrupt();
+      promises.close();
+      assertTrue(Thread.interrupted());
+    }
+  }
+}
