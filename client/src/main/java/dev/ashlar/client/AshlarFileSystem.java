@@ -488,7 +488,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
   public int featureLevel() throws AshlarException {
-    return services.level().hasExtents() ? FeatureLevel.EXTENTS : FeatureLevel.INITIAL;
+    return services.level().current();
   }
 
   /** One page of a file's extent map, for diagnostics. */

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -43,7 +44,10 @@ final class StoredFormatTest {
                 AshlarException.class,
                 () -> fs.cloneFile(added, Attr.ROOT, "copy", StageOptions.DEFAULT));
         assertTrue(e.getMessage().contains("ashlar upgrade"), e::getMessage);
-        cluster.run("upgrade").mustSucceed();
+      }
+      cluster.run("upgrade").mustSucceed();
+      assertEquals(FeatureLevel.LATEST, fs.featureLevel());
+      if (level == FeatureLevel.INITIAL) {
         FixtureFiles.writeExtents(fs);
       }
       FixtureFiles.verify(fs, FeatureLevel.EXTENTS);

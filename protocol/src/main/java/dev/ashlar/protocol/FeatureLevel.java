@@ -11,8 +11,11 @@ public final class FeatureLevel {
   /** Files are extent maps over reference-counted chunks. */
   public static final int EXTENTS = 2;
 
+  /** Adds the fsync journal and access control. */
+  public static final int JOURNAL = 3;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = EXTENTS;
+  public static final int LATEST = JOURNAL;
 
   private FeatureLevel() {}
 

@@ -13,6 +13,8 @@ public final class FeatureGate {
   /** Commands with this tag or a higher one were introduced with level 2. */
   private static final int FIRST_LEVEL_2_TAG = 1000;
 
+  private static final int FIRST_LEVEL_3_TAG = 2000;
+
   private FeatureGate() {}
 
   /** The lowest level at which the command may be written to the log. */
@@ -20,9 +22,11 @@ public final class FeatureGate {
     boolean setsLevel =
         command instanceof ContentLogCommand.InitAtLevel
             || command instanceof ContentLogCommand.RaiseLevel;
-    return setsLevel || type(command).getAnnotation(Tag.class).value() < FIRST_LEVEL_2_TAG
-        ? FeatureLevel.INITIAL
-        : FeatureLevel.EXTENTS;
+    int tag = type(command).getAnnotation(Tag.class).value();
+    if (setsLevel || tag < FIRST_LEVEL_2_TAG) {
+      return FeatureLevel.INITIAL;
+    }
+    return tag < FIRST_LEVEL_3_TAG ? FeatureLevel.EXTENTS : FeatureLevel.JOURNAL;
   }
 
   /** The answer to a command that needs more than {@code level}. */
