@@ -4,7 +4,7 @@
 name: ashlar
 
 x-service: &service
-  image: ashlar:0.2.0
+  image: ashlar:0.3.0
   restart: unless-stopped
   stop_grace_period: 2m
   environment:

@@ -17,7 +17,7 @@ import java.util.List;
  * have left behind.
  */
 public final class Main {
-  static final String VERSION = "0.2.0";
+  static final String VERSION = "0.3.0";
 
   private Main() {}
 
