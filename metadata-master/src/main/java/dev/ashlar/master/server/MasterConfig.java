@@ -4,8 +4,10 @@ import dev.ashlar.master.leader.Timing;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.security.Credentials;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What one master is told at its start.
@@ -20,6 +22,7 @@ import java.util.List;
  * @param join true to come into a running cluster: see {@link Formation}. Only looked at while the
  *     directory is new
  * @param policy of a new cluster, in text form
+ * @param credentials null to run without TLS and authentication
  */
 public record MasterConfig(
     String name,
@@ -31,7 +34,8 @@ public record MasterConfig(
     String policy,
     Timing timing,
     RaftSettings raft,
-    PlacementSettings placement) {
+    PlacementSettings placement,
+    @Nullable Credentials credentials) {
   public static final String DEFAULT_POLICY = "rs-6-3";
 
   /** Another master. With {@code join} only the client address matters. */
@@ -46,6 +50,21 @@ public record MasterConfig(
     }
     Policy.parse(policy);
     peers = List.copyOf(peers);
+  }
+
+  /** Without credentials. */
+  public MasterConfig(
+      String name,
+      Path dir,
+      String clientAddress,
+      String raftAddress,
+      List<Peer> peers,
+      boolean join,
+      String policy,
+      Timing timing,
+      RaftSettings raft,
+      PlacementSettings placement) {
+    this(name, dir, clientAddress, raftAddress, peers, join, policy, timing, raft, placement, null);
   }
 
   /** With the default placement settings. */
@@ -69,7 +88,8 @@ public record MasterConfig(
         policy,
         timing,
         raft,
-        PlacementSettings.DEFAULT);
+        PlacementSettings.DEFAULT,
+        null);
   }
 
   /** With defaults for everything else. */
@@ -89,22 +109,67 @@ public record MasterConfig(
 
   public MasterConfig joining() {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, true, policy, timing, raft, placement);
+        name,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        true,
+        policy,
+        timing,
+        raft,
+        placement,
+        credentials);
   }
 
   public MasterConfig withPolicy(String text) {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, join, text, timing, raft, placement);
+        name,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        join,
+        text,
+        timing,
+        raft,
+        placement,
+        credentials);
   }
 
   public MasterConfig withTiming(Timing t) {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, join, policy, t, raft, placement);
+        name,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        join,
+        policy,
+        t,
+        raft,
+        placement,
+        credentials);
   }
 
   public MasterConfig withRaft(RaftSettings settings) {
     return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, join, policy, timing, settings, placement);
+        name,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        join,
+        policy,
+        timing,
+        settings,
+        placement,
+        credentials);
+  }
+
+  public MasterConfig withCredentials(@Nullable Credentials own) {
+    return new MasterConfig(
+        name, dir, clientAddress, raftAddress, peers, join, policy, timing, raft, placement, own);
   }
 
   /** The peers that are not this master. */

@@ -3,6 +3,7 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
 import java.util.function.Consumer;
@@ -24,6 +25,11 @@ public interface RpcRequest {
 
   /** Address of the other side, for people. */
   String peer();
+
+  /** The authenticated sender. Null only if this server runs without credentials. */
+  default @Nullable PeerIdentity identity() {
+    return null;
+  }
 
   void reply(Message message);
 

@@ -1,0 +1,105 @@
+package dev.ashlar.protocol.security;
+
+import java.math.BigInteger;
+import java.time.Instant;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The holder of a certificate and its limits. Only the client role has limits.
+ *
+ * @param uid null, together with {@code gid}, for a trusted host that speaks for its local users
+ * @param path the accessible subtree, absolute and normalized; null if none is named
+ * @param volume the accessible volume; null if none is named
+ * @param issued by the CA's clock, in milliseconds. The certificate is valid from an earlier time,
+ *     to allow for clock skew
+ */
+public record PeerIdentity(
+    String name,
+    IdentityRole role,
+    @Nullable Integer uid,
+    @Nullable Integer gid,
+    @Nullable String path,
+    @Nullable String volume,
+    boolean readOnly,
+    BigInteger serial,
+    Instant issued,
+    Instant expires) {
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@-]{0,63}");
+  private static final int MAX_PATH_LENGTH = 1024;
+
+  public PeerIdentity {
+    checkName(name);
+    if ((uid == null) != (gid == null)) {
+      throw new IllegalArgumentException("A uid and a gid must be given together");
+    }
+    if (role != IdentityRole.CLIENT
+        && (uid != null || path != null || volume != null || readOnly)) {
+      throw new IllegalArgumentException(
+          "Only the client role can have a uid, path, volume or read-only limit");
+    }
+    if (path != null && !isNormalized(path)) {
+      throw new IllegalArgumentException(
+          "The path limit '"
+              + path
+              + "' must be absolute, without '.', '..' or empty components, and have at most "
+              + MAX_PATH_LENGTH
+              + " characters");
+    }
+  }
+
+  /** An identity without limits that is not yet tied to a certificate. */
+  public static PeerIdentity of(String name, IdentityRole role) {
+    Instant never = Instant.ofEpochMilli(Long.MAX_VALUE);
+    return new PeerIdentity(
+        name, role, null, null, null, null, false, BigInteger.ZERO, Instant.EPOCH, never);
+  }
+
+  /** Throws IllegalArgumentException unless an identity can have this name. */
+  public static void checkName(String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw new IllegalArgumentException(
+          "Invalid identity name '"
+              + name
+              + "': use up to 64 letters, digits and . _ @ -, starting with a letter or digit");
+    }
+  }
+
+  private static boolean isNormalized(String path) {
+    String closed = path + "/";
+    return path.equals("/")
+        || (path.startsWith("/")
+            && path.length() <= MAX_PATH_LENGTH
+            && !closed.contains("//")
+            && !closed.contains("/./")
+            && !closed.contains("/../")
+            && !closed.contains("\0"));
+  }
+
+  public PeerIdentity withUser(int newUid, int newGid) {
+    return new PeerIdentity(
+        name, role, newUid, newGid, path, volume, readOnly, serial, issued, expires);
+  }
+
+  public PeerIdentity withPath(@Nullable String limit) {
+    return new PeerIdentity(name, role, uid, gid, limit, volume, readOnly, serial, issued, expires);
+  }
+
+  public PeerIdentity withVolume(@Nullable String limit) {
+    return new PeerIdentity(name, role, uid, gid, path, limit, readOnly, serial, issued, expires);
+  }
+
+  public PeerIdentity withReadOnly(boolean limit) {
+    return new PeerIdentity(name, role, uid, gid, path, volume, limit, serial, issued, expires);
+  }
+
+  public PeerIdentity withCertificate(BigInteger number, Instant from, Instant until) {
+    return new PeerIdentity(name, role, uid, gid, path, volume, readOnly, number, from, until);
+  }
+
+  /** For logs and messages, such as {@code client 'alice'}. */
+  @Override
+  public String toString() {
+    return role.label() + " '" + name + "'";
+  }
+}
