@@ -101,7 +101,7 @@ public final class AuthenticatedPeers {
   }
 
   void recheck() {
-    for (Watch watch : watches) {
+    for (Watch watch : List.copyOf(watches)) {
       String refusal = refusal(watch.peer, watch.endsAtExpiry);
       if (refusal != null && watches.remove(watch)) {
         watch.disconnect.accept(refusal);
