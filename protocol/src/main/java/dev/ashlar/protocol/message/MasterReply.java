@@ -113,6 +113,9 @@ public sealed interface MasterReply extends Message {
   @Tag(314)
   record TokenReply(BlockToken token) implements MasterReply {}
 
+  /** Replies about revoked identities. */
+  sealed interface Security extends MasterReply permits SecurityReply {}
+
   /** Answers about scrubbing. */
   sealed interface Scrub extends MasterReply permits ScrubReply {}
 

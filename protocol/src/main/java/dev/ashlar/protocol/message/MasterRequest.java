@@ -135,6 +135,9 @@ public sealed interface MasterRequest extends Message {
   @Tag(114)
   record GetToken() implements MasterRequest {}
 
+  /** Requests about revoked identities. */
+  sealed interface Security extends MasterRequest permits SecurityRequest {}
+
   /** Requests about scrubbing. */
   sealed interface Scrub extends MasterRequest permits ScrubRequest {}
 

@@ -1,0 +1,43 @@
+package dev.ashlar.protocol.access;
+
+/** A class of requests, and the identities that may send them. */
+public enum Privilege {
+  ANY("any credentials"),
+  /** The masters also check the permissions of each file. */
+  READ_FILES("the client, admin or master role"),
+  WRITE_FILES("the client, admin or master role without --read-only"),
+  /** The reply can reveal any file's name or content. */
+  READ_ALL("the admin or master role, or the client role without a uid, path or volume"),
+  OBSERVE("the admin or master role"),
+  ADMIN("the admin role"),
+  MASTER("the master role"),
+  CHUNK_SERVER("the chunk-server role"),
+  /** Replies, and requests that are missing from the {@link RoleTable}. */
+  NONE("a privilege that no role has");
+
+  private final String requirement;
+
+  Privilege(String requirement) {
+    this.requirement = requirement;
+  }
+
+  /** Completes the sentence "This needs ...". */
+  public String requirement() {
+    return requirement;
+  }
+
+  public boolean isGrantedTo(PeerIdentity peer) {
+    IdentityRole role = peer.role();
+    return switch (this) {
+      case ANY -> true;
+      case READ_FILES -> role != IdentityRole.CHUNK_SERVER;
+      case WRITE_FILES -> role != IdentityRole.CHUNK_SERVER && !peer.readOnly();
+      case READ_ALL -> role != IdentityRole.CHUNK_SERVER && !Caller.of(peer).isRestricted();
+      case OBSERVE -> role == IdentityRole.ADMIN || role == IdentityRole.MASTER;
+      case ADMIN -> role == IdentityRole.ADMIN;
+      case MASTER -> role == IdentityRole.MASTER;
+      case CHUNK_SERVER -> role == IdentityRole.CHUNK_SERVER;
+      case NONE -> false;
+    };
+  }
+}

@@ -1,0 +1,179 @@
+package dev.ashlar.protocol.access;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.message.StaleRequest;
+import java.util.HashMap;
+import java.util.Map;
+
+/** The privilege that each request and command needs. A type that is not listed is denied. */
+public final class RoleTable {
+  private static final Map<Class<?>, Privilege> REQUIRED = new HashMap<>();
+
+  static {
+    require(
+        Privilege.ANY,
+        MasterRequest.GetStatus.class,
+        MasterRequest.ReportBad.class,
+        FeatureRequest.GetFeatures.class,
+        SecurityRequest.GetRevocations.class,
+        ChunkRequest.ReadBlock.class,
+        ChunkRequest.StatBlock.class,
+        ChunkRequest.GetServerState.class);
+    require(
+        Privilege.READ_FILES,
+        MasterRequest.Resolve.class,
+        MasterRequest.Lookup.class,
+        MasterRequest.GetAttr.class,
+        MasterRequest.ReadDir.class,
+        MasterRequest.ReadLink.class,
+        MasterRequest.GetXattr.class,
+        MasterRequest.ListXattrs.class,
+        MasterRequest.StatFs.class,
+        MasterRequest.GetHealth.class,
+        ExtentRequest.OpenExtents.class,
+        ExtentRequest.GetExtents.class,
+        ExtentRequest.Renew.class,
+        ExtentRequest.GetUsage.class,
+        ExtentRequest.GetLiveRanges.class,
+        PosixRequest.AwaitRecalls.class,
+        PosixRequest.AwaitLease.class,
+        PosixRequest.TestLock.class,
+        PosixRequest.ReadChanges.class,
+        Command.OpenSession.class,
+        Command.CloseSession.class,
+        PosixCommand.OpenClientLease.class,
+        PosixCommand.CloseClientLease.class,
+        PosixCommand.DropHolds.class);
+    require(
+        Privilege.WRITE_FILES,
+        ChunkRequest.WriteBlock.class,
+        ChunkRequest.SealBlock.class,
+        Command.Mkdir.class,
+        Command.Create.class,
+        Command.Stage.class,
+        Command.AcquireLease.class,
+        Command.Allocate.class,
+        Command.Commit.class,
+        Command.ReleaseLease.class,
+        Command.Truncate.class,
+        Command.Unlink.class,
+        Command.Rmdir.class,
+        Command.Rename.class,
+        Command.Symlink.class,
+        Command.HardLink.class,
+        Command.SetAttr.class,
+        Command.SetXattr.class,
+        Command.RemoveXattr.class,
+        Command.CommitPack.class,
+        Command.Mknod.class,
+        ExtentCommand.AllocateChunks.class,
+        ExtentCommand.StageEdits.class,
+        ExtentCommand.CommitExtents.class,
+        ExtentCommand.CloneRange.class,
+        ExtentCommand.Relocate.class,
+        ExtentCommand.SetFilePolicy.class,
+        PosixCommand.MakeSpecial.class,
+        PosixCommand.CreateHeld.class,
+        PosixCommand.HoldFile.class,
+        PosixCommand.SetLocks.class,
+        PosixCommand.CommitSmallFiles.class);
+    require(
+        Privilege.READ_ALL,
+        MasterRequest.GetToken.class,
+        MasterRequest.GetLayout.class,
+        MasterRequest.Open.class,
+        MasterRequest.KeepAlive.class,
+        MasterRequest.ScanFiles.class,
+        MasterRequest.ListPacks.class,
+        MasterRequest.GetPack.class,
+        MasterRequest.ExplainBlocks.class,
+        MasterRequest.GetRisk.class,
+        MasterRequest.GetInventory.class,
+        ExtentRequest.ListFileCandidates.class,
+        ExtentRequest.ListChunkCandidates.class,
+        ExtentRequest.ScanContent.class,
+        ExtentRequest.InspectChunk.class,
+        ScrubRequest.GetProgress.class,
+        RecoveryRequest.GetState.class,
+        ChunkRequest.ListBlocks.class);
+    require(
+        Privilege.ADMIN,
+        MasterRequest.Administer.class,
+        FeatureRequest.Upgrade.class,
+        ScrubRequest.Start.class,
+        RecoveryRequest.Accept.class,
+        RecoveryRequest.Purge.class,
+        RecoveryRequest.ReadBackup.class,
+        SecurityRequest.Revoke.class);
+    require(Privilege.MASTER, MasterRequest.Introduce.class, MasterRequest.Join.class);
+    require(
+        Privilege.CHUNK_SERVER,
+        MasterRequest.Heartbeat.class,
+        MasterRequest.BlockDigests.class,
+        MasterRequest.BlockReport.class,
+        ScrubRequest.Locate.class);
+  }
+
+  private RoleTable() {}
+
+  private static void require(Privilege privilege, Class<?>... types) {
+    for (Class<?> type : types) {
+      REQUIRED.put(type, privilege);
+    }
+  }
+
+  public static Privilege required(Message message) {
+    Object operation = unwrap(message);
+    return switch (operation) {
+      case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE ->
+          Privilege.READ_FILES;
+      case PosixCommand.SetLocks m
+          when m.ranges().stream().noneMatch(PosixCommand.LockRange::exclusive) ->
+          Privilege.READ_FILES;
+      default -> REQUIRED.getOrDefault(operation.getClass(), Privilege.NONE);
+    };
+  }
+
+  /** Fails with PERMISSION unless the peer's role allows the message. */
+  public static void check(PeerIdentity peer, Message message) throws AshlarException {
+    Privilege needed = required(message);
+    if (!needed.isGrantedTo(peer)) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          "Permission denied for "
+              + (peer.readOnly() ? "read-only " : "")
+              + peer
+              + ": "
+              + operationName(message)
+              + " needs "
+              + needed.requirement()
+              + "; use other credentials");
+    }
+  }
+
+  /** The type of the request, or of the command or query that it wraps. */
+  public static String operationName(Message message) {
+    return unwrap(message).getClass().getSimpleName();
+  }
+
+  private static Object unwrap(Message message) {
+    return switch (message) {
+      case MasterRequest.Submit submit -> submit.command();
+      case StaleRequest stale -> stale.query();
+      default -> message;
+    };
+  }
+}
