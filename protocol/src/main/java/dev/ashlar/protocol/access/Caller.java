@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.access;
 
+import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.Objects;
 
 /**

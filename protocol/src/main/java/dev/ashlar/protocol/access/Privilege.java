@@ -1,5 +1,8 @@
 package dev.ashlar.protocol.access;
 
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+
 /** A class of requests, and the identities that may send them. */
 public enum Privilege {
   ANY("any credentials"),

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
+import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.HashMap;
 import java.util.Map;
 
