@@ -21,6 +21,7 @@
     <module>simulation</module>
     <module>torture</module>
     <module>bench</module>
+    <module>examples</module>
     <module>cluster-tests</module>
     <module>dist</module>
   </modules>
@@ -53,6 +54,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>6.1.3</version><type>pom</type><scope>import</scope></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.1</version></dependency>
@@ -90,6 +92,19 @@
           </artifactItem></artifactItems>
         </configuration></execution>
       </executions></plugin>
+      <!-- For the library's modules. Bound to verify, so that the first start of bin/ashlar does not wait for them. -->
+      <plugin><artifactId>maven-source-plugin</artifactId><version>3.4.0</version><executions><execution>
+        <phase>verify</phase><goals><goal>jar-no-fork</goal></goals>
+      </execution></executions></plugin>
+      <plugin><artifactId>maven-javadoc-plugin</artifactId><version>3.12.0</version><configuration>
+        <excludePackageNames>dev.ashlar.cli:dev.ashlar.cli.*:dev.ashlar.client.internal.*</excludePackageNames>
+        <additionalOptions><option>--add-modules=jdk.incubator.vector</option></additionalOptions>
+        <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+        <doclint>all,-missing</doclint><quiet>true</quiet><use>false</use><detectOfflineLinks>false</detectOfflineLinks>
+      </configuration><executions><execution>
+        <phase>verify</phase><goals><goal>jar</goal></goals>
+      </execution></executions></plugin>
+      <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
       <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
       <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
       <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version><configuration>

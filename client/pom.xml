@@ -10,4 +10,8 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
+  <build><plugins>
+    <plugin><artifactId>maven-source-plugin</artifactId></plugin>
+    <plugin><artifactId>maven-javadoc-plugin</artifactId></plugin>
+  </plugins></build>
 </project>

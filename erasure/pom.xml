@@ -4,4 +4,8 @@
   <artifactId>erasure</artifactId>
   <dependencies>
   </dependencies>
+  <build><plugins>
+    <plugin><artifactId>maven-source-plugin</artifactId></plugin>
+    <plugin><artifactId>maven-javadoc-plugin</artifactId></plugin>
+  </plugins></build>
 </project>

@@ -12,4 +12,8 @@
     <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><classifier>linux-aarch_64</classifier></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
+  <build><plugins>
+    <plugin><artifactId>maven-source-plugin</artifactId></plugin>
+    <plugin><artifactId>maven-javadoc-plugin</artifactId></plugin>
+  </plugins></build>
 </project>
