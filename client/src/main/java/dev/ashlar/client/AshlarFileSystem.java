@@ -41,6 +41,8 @@ import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.ScrubReply;
@@ -576,6 +578,11 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Returns the leader's verdict on the cluster, and the further failures that it tolerates. */
   public HealthReport health() throws AshlarException {
     return masters.query(new MasterRequest.GetHealth(), MasterReply.HealthReply.class).report();
+  }
+
+  /** Returns the recent throughput of clients and rebuilds. */
+  public MonitorReply.Activity activity() throws AshlarException {
+    return masters.query(new MonitorRequest.GetActivity(), MonitorReply.Activity.class);
   }
 
   /** Has every disk verify its checksums and parity now. Does not wait for that. */

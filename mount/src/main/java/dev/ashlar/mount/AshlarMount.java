@@ -4,9 +4,11 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.fuse.FuseFileSystem;
+import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -101,6 +103,23 @@ public final class AshlarMount implements Closeable {
     } catch (IOException e) {
       LOG.info("Keeping the kernel's default read-ahead: cannot write {}", e.getMessage());
     }
+  }
+
+  /**
+   * Reports each later request. Errors that are ordinary answers, like ENOENT, count as "other".
+   */
+  public void observe(OperationObserver observer) {
+    device.observe((opcode, nanos, bytes, errno) ->
+        observer.completed(
+            opcode,
+            nanos,
+            bytes,
+            switch (errno) {
+              case 0 -> "";
+              case Errno.EIO -> "EIO";
+              case Errno.ENOSPC -> "ENOSPC";
+              default -> "other";
+            }));
   }
 
   public void awaitUnmount() throws InterruptedException {

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
@@ -22,6 +23,7 @@ import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -53,6 +55,8 @@ public final class ChunkServer implements AutoCloseable {
   private final InetSocketAddress address;
   private final Disks disks;
   private final PeerProber prober;
+  private final Outside.Port port;
+  private final TrafficMeter traffic;
   private final TaskRunner tasks;
   private final BlockReporter reporter;
 
@@ -95,6 +99,7 @@ public final class ChunkServer implements AutoCloseable {
     this.config = config;
     world = outside.world();
     listenHost = config.bind().getHostString();
+    traffic = new TrafficMeter(config.name(), world::nanoTime);
     boot = world.secure().nextLong() >>> 1;
     startedMs = world.wallMs();
     gate = new TokenGate(world::wallMs);
@@ -103,6 +108,7 @@ public final class ChunkServer implements AutoCloseable {
       // The port first: a second server on the same directories must not get as far as the disks.
       Outside.Port rpc = outside.listen(config.bind(), config.name(), this::handle);
       own(rpc);
+      port = rpc;
       address = rpc.address();
       if (config.advertise().isEmpty() && address.getAddress().isAnyLocalAddress()) {
         throw new IOException(
@@ -190,6 +196,11 @@ public final class ChunkServer implements AutoCloseable {
     });
   }
 
+  /** Reports each later request. */
+  public void observe(OperationObserver observer) {
+    port.observe(observer);
+  }
+
   /** Where it takes requests. */
   public InetSocketAddress address() {
     return address;
@@ -227,6 +238,7 @@ public final class ChunkServer implements AutoCloseable {
       request.payload().release();
       request.fail(ErrorCode.RETRY, "Chunk server " + config.name() + " is starting or stopping");
     } else {
+      traffic.count(request.message(), request.payload().readableBytes());
       h.handle(request);
     }
   }
@@ -317,6 +329,7 @@ public final class ChunkServer implements AutoCloseable {
     gate.clock(orders.clockMs());
     prober.start(orders.probes());
     orders.tasks().forEach(tasks::accept);
+    traffic.takeReport().ifPresent(Objects.requireNonNull(link)::post);
     for (long disk : orders.wanted()) {
       report(disk);
     }

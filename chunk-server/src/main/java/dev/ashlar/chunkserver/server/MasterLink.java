@@ -179,6 +179,11 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     return send(master, request, REPORT_LIMIT);
   }
 
+  /** Sends a message to the leader without waiting. It may be lost, or unknown to an old leader. */
+  void post(MasterRequest message) {
+    RpcSender.discard(client.send(leader, message, null, HEARTBEAT_LIMIT));
+  }
+
   private MasterReply send(String master, MasterRequest request, Duration limit)
       throws AshlarException {
     try (RpcReply reply = client.call(world, master, request, limit)) {

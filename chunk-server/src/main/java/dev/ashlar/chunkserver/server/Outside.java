@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlankPath;
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -25,6 +26,9 @@ public interface Outside {
   /** Where requests are taken until it is closed. */
   interface Port extends AutoCloseable {
     InetSocketAddress address();
+
+    /** Reports each later request. A simulated port measures nothing. */
+    default void observe(OperationObserver observer) {}
 
     @Override
     void close();

@@ -7,6 +7,7 @@ import dev.ashlar.chunkserver.store.DiskHome;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.DiskStore;
 import dev.ashlar.protocol.LmdbLibrary;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Message;
@@ -40,6 +41,11 @@ final class RealOutside implements Outside {
       @Override
       public InetSocketAddress address() {
         return server.address();
+      }
+
+      @Override
+      public void observe(OperationObserver observer) {
+        server.observe(observer);
       }
 
       @Override

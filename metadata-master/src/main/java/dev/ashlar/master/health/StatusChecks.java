@@ -52,6 +52,16 @@ public final class StatusChecks {
     return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
   }
 
+  /** Whether files of the default policy could still be written without these disks. */
+  public static boolean canWriteWithout(ClusterStatus status, Set<Long> lost) {
+    Set<Long> usable =
+        status.disks().stream()
+            .filter(disk -> disk.state().equals("up") && !isFull(disk) && !lost.contains(disk.id()))
+            .map(Disk::id)
+            .collect(Collectors.toSet());
+    return canWrite(status, usable::contains);
+  }
+
   private void checkData() {
     ClusterStatus.Redundancy data = status.redundancy();
     if (data.lost() > 0) {
@@ -93,11 +103,11 @@ public final class StatusChecks {
       return;
     }
     Policy policy = Policies.of(status.policy());
-    if (canWrite(policy, disk -> view.disk(disk).writable())) {
+    if (canWrite(status, disk -> view.disk(disk).writable())) {
       return;
     }
     LongPredicate inService = disk -> view.disk(disk).health().readable();
-    if (canWrite(policy, inService)) {
+    if (canWrite(status, inService)) {
       error(
           "CLUSTER_FULL",
           "Writes fail: too few disks have free space for policy " + policy,
@@ -106,14 +116,15 @@ public final class StatusChecks {
       error(
           "TOO_FEW_DISKS",
           "Writes fail: policy %s needs %s, but the cluster has %s in service"
-              .formatted(policy, Plural.of(policy.width(), "disk"), count(inService)),
+              .formatted(policy, Plural.of(policy.width(), "disk"), count(status, inService)),
           "Start the missing servers or add disks");
     }
   }
 
   /** Whether these disks suffice for a new placement group, or for a write to an existing one. */
-  private boolean canWrite(Policy policy, LongPredicate usable) {
-    return count(usable) >= policy.width()
+  private static boolean canWrite(ClusterStatus status, LongPredicate usable) {
+    Policy policy = Policies.of(status.policy());
+    return count(status, usable) >= policy.width()
         || status.groups().stream()
             .filter(group -> group.policy().equals(status.policy()))
             .anyMatch(group -> usableBlocks(group, usable) >= policy.minimumBlocks());
@@ -127,7 +138,7 @@ public final class StatusChecks {
         .count();
   }
 
-  private long count(LongPredicate usable) {
+  private static long count(ClusterStatus status, LongPredicate usable) {
     return status.disks().stream().mapToLong(Disk::id).filter(usable).count();
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.health.StatusChecks;
+import dev.ashlar.master.health.TrafficHistory;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.AshlarException;
@@ -13,7 +14,10 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -23,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -51,6 +56,7 @@ public final class HealthMonitor {
   private final long suspectAfterMs;
   private final long beganNs;
   private final ClusterEventLog events;
+  private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
   private long loggedNs;
   private boolean heardAll;
@@ -64,6 +70,7 @@ public final class HealthMonitor {
     suspectAfterMs = timing.suspectAfter().toMillis();
     beganNs = metadata.world().nanoTime();
     loggedNs = beganNs;
+    traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
     checks.add(_ -> liveness.healthReasons());
@@ -123,6 +130,22 @@ public final class HealthMonitor {
     return metadata.read(txn ->
         new LossAnalysis(txn, Topology.load(txn), view)
             .unreadable(disks, request.from(), SCAN_BUDGET, RISK_FILES_PER_PAGE));
+  }
+
+  void sampleTraffic(LongSupplier rebuildRate) {
+    traffic.sample(rebuildRate);
+  }
+
+  /** Takes the report of a registered chunk server. */
+  public MasterReply.Done reportTraffic(MonitorRequest.ReportTraffic report) {
+    if (metadata.topology().servers().containsKey(report.server())) {
+      traffic.report(report);
+    }
+    return new MasterReply.Done();
+  }
+
+  public MonitorReply.Activity activity() {
+    return traffic.activity(liveness.machines());
   }
 
   private void requireWarm() throws AshlarException {

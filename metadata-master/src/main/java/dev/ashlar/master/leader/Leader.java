@@ -185,6 +185,7 @@ public final class Leader {
     signing.update(topology, clock.getAsLong());
     forgive();
     duty("log cluster events", () -> health.run(topology));
+    duty("sample traffic", () -> health.sampleTraffic(() -> healing.status(0).bytesPerSecond()));
     duty("expire tasks", board::expire);
     duty("give up on silent servers", () -> board.silent(liveness.freeSlots().keySet()));
     duty("record the history", rollback::run);

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -55,6 +56,7 @@ final class Front implements RpcHandler {
 
   private final MasterConfig config;
   private final Pools pools;
+  private volatile ConsoleLinks console = (_, _) -> "";
   private final Introductions introductions;
   private final Supplier<@Nullable Node> nodes;
 
@@ -95,6 +97,10 @@ final class Front implements RpcHandler {
       pooled(r, () -> new MasterReply.StatusReply(node.status().of(node.leadership().leader())));
       return;
     }
+    if (request instanceof MonitorRequest.GetConsole ask) {
+      pooled(r, () -> new MasterReply.Text(console.url(r, ask.login())));
+      return;
+    }
     if (request instanceof MasterRequest.Administer a && Administration.anywhere(a)) {
       administer(r, a, node);
       return;
@@ -115,6 +121,7 @@ final class Front implements RpcHandler {
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
       case MasterRequest.Administer a -> administer(r, a, node);
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
+      case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MasterRequest.ReportBad b ->
           pooled(
               r,
@@ -149,6 +156,10 @@ final class Front implements RpcHandler {
             fail(r, Metadata.explain(failure), node);
           }
         });
+  }
+
+  void announce(ConsoleLinks links) {
+    console = links;
   }
 
   private void longPoll(RpcRequest r, PosixRequest poll, Node node) {
@@ -196,6 +207,7 @@ final class Front implements RpcHandler {
   private Message answer(MasterRequest request, Node node, Leader leader) throws AshlarException {
     return switch (request) {
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
+      case MonitorRequest.GetActivity _ -> leader.health().activity();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
       case MasterRequest.BlockReport b -> leader.reports().judge(b);

@@ -5,12 +5,15 @@ import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -36,6 +39,7 @@ public final class MasterServer implements AutoCloseable {
   private final Introductions introductions;
   private final MasterClient others;
   private final Pools pools;
+  private final Front front;
   private final RpcServer rpc;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final Thread starter;
@@ -66,14 +70,10 @@ public final class MasterServer implements AutoCloseable {
     introductions = new Introductions(identity, restoredFrom);
     pools = Pools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name());
+    front = new Front(config, pools, introductions, () -> node);
     boolean done = false;
     try {
-      rpc =
-          RpcServer.start(
-              address(config.clientAddress()),
-              config.name(),
-              Role.MASTER,
-              new Front(config, pools, introductions, () -> node));
+      rpc = RpcServer.start(address(config.clientAddress()), config.name(), Role.MASTER, front);
       done = true;
     } finally {
       if (!done) {
@@ -187,6 +187,21 @@ public final class MasterServer implements AutoCloseable {
   /** Where clients reach it; the port is the real one if 0 was asked for. */
   public InetSocketAddress clientAddress() {
     return rpc.address();
+  }
+
+  /** Reports each later request. */
+  public void observe(OperationObserver observer) {
+    rpc.observe(observer);
+  }
+
+  /** Makes the console of this process known to clients that ask. */
+  public void announce(ConsoleLinks console) {
+    front.announce(console);
+  }
+
+  /** This master's own view of the masters, without servers and disks. Empty while it starts. */
+  public Optional<ClusterStatus> raftStatus() {
+    return Optional.ofNullable(closed ? null : node).map(n -> n.status().of(null));
   }
 
   /** Whether this master leads and serves. */

@@ -56,6 +56,11 @@ public final class FuseDevice implements KernelCache, Closeable {
     started.start();
   }
 
+  /** Reports each later request. To be called after {@link #serve}. */
+  public void observe(FuseObserver observer) {
+    Objects.requireNonNull(loop).observe(observer);
+  }
+
   public KernelMount kernelMount() {
     return mount;
   }

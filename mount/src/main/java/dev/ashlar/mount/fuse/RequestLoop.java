@@ -12,6 +12,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +33,7 @@ final class RequestLoop {
   private final boolean interruptible;
   private final RunningRequests running = new RunningRequests();
   private final Semaphore inline;
+  private volatile @Nullable FuseObserver observer;
   private final Semaphore lockWaits = new Semaphore(MAX_LOCK_WAITS);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final ExecutorService threads =
@@ -115,13 +117,20 @@ final class RequestLoop {
   /** Returns whether the request succeeded. */
   private boolean answer(FuseRequest request, ByteBuffer out) {
     out.limit(FuseDevice.OUT_HEADER + request.replyBytes()).position(FuseDevice.OUT_HEADER);
+    FuseObserver measuring = observer;
+    long startNs = measuring == null ? 0 : System.nanoTime();
     running.begin(request);
     int error = dispatch(request, out);
     boolean interrupted = running.end(request);
     if (error != 0) {
       out.position(FuseDevice.OUT_HEADER);
     }
-    device.send(out, error != 0 && interrupted ? -Errno.EINTR : -error, request.unique());
+    int errno = error != 0 && interrupted ? Errno.EINTR : error;
+    if (measuring != null) {
+      measuring.completed(
+          request.opcode().name(), System.nanoTime() - startNs, contentBytes(request, out), errno);
+    }
+    device.send(out, -errno, request.unique());
     return error == 0;
   }
 
@@ -141,6 +150,18 @@ final class RequestLoop {
       LOG.error("{} of inode {} failed", request.opcode(), request.node(), e);
       return Errno.EIO;
     }
+  }
+
+  private static long contentBytes(FuseRequest request, ByteBuffer out) {
+    return switch (request.opcode()) {
+      case READ -> out.position() - FuseDevice.OUT_HEADER;
+      case WRITE -> request.intAt(16);
+      default -> 0;
+    };
+  }
+
+  void observe(FuseObserver requests) {
+    observer = requests;
   }
 
   void awaitEnd() throws InterruptedException {

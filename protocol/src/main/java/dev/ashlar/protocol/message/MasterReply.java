@@ -119,6 +119,9 @@ public sealed interface MasterReply extends Message {
   /** Answers about scrubbing. */
   sealed interface Scrub extends MasterReply permits ScrubReply {}
 
+  /** Replies for the web console. */
+  sealed interface Monitor extends MasterReply permits MonitorReply {}
+
   /** Replies about shared files, locks and changes. */
   sealed interface Posix extends MasterReply permits PosixReply {}
 

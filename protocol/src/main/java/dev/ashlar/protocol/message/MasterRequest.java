@@ -141,6 +141,9 @@ public sealed interface MasterRequest extends Message {
   /** Requests about scrubbing. */
   sealed interface Scrub extends MasterRequest permits ScrubRequest {}
 
+  /** Requests that serve the web console. */
+  sealed interface Monitor extends MasterRequest permits MonitorRequest {}
+
   /** Long polls and stale reads. */
   sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
 

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -17,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Listens on a port and hands requests to a handler. Thread-safe. Close it to stop; it uses the
@@ -42,6 +44,7 @@ public final class RpcServer implements AutoCloseable {
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile InetSocketAddress address;
+  private volatile @Nullable OperationObserver observer;
 
   private RpcServer(
       InetSocketAddress bind,
@@ -153,6 +156,15 @@ public final class RpcServer implements AutoCloseable {
       channels.close().awaitUninterruptibly(CLOSE_MS, TimeUnit.MILLISECONDS);
       loops.close();
     }
+  }
+
+  /** Reports each later request, from its arrival until its reply is ready to be sent. */
+  public void observe(OperationObserver requests) {
+    observer = requests;
+  }
+
+  @Nullable OperationObserver observer() {
+    return observer;
   }
 
   Role role() {

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
@@ -287,5 +288,9 @@ final class ServerConnection extends FrameReader
       greetingTimer.cancel(false);
       greetingTimer = null;
     }
+  }
+
+  @Nullable OperationObserver observer() {
+    return server.observer();
   }
 }

@@ -1,7 +1,9 @@
 package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import io.netty.buffer.ByteBuf;
@@ -30,6 +32,8 @@ final class ServerRequest implements RpcRequest {
   private final Message message;
   private final ByteBuf payload;
   private final int payloadBytes;
+  private final @Nullable OperationObserver observer;
+  private final long arrivedNs;
   private final AtomicBoolean answered = new AtomicBoolean();
   private final @Nullable ResourceLeakTracker<ServerRequest> leak = LEAKS.track(this);
 
@@ -39,6 +43,8 @@ final class ServerRequest implements RpcRequest {
     this.message = message;
     this.payload = payload;
     this.payloadBytes = payload.readableBytes();
+    this.observer = connection.observer();
+    this.arrivedNs = observer == null ? 0 : System.nanoTime();
   }
 
   @Override
@@ -101,6 +107,7 @@ final class ServerRequest implements RpcRequest {
     }
     OutFrame frame = new OutFrame(Frames.REPLY, id, encode(reply), replyPayload, slices);
     ErrorReply tooLarge = tooLarge(frame);
+    report(tooLarge == null ? reply : tooLarge, frame.payloadBytes());
     if (tooLarge == null) {
       connection.answer(new ServerConnection.Answer(frame, payloadBytes, onSent));
       return;
@@ -116,6 +123,18 @@ final class ServerRequest implements RpcRequest {
             OutFrame.of(Frames.REPLY, id, RecordCodec.encodeMessage(tooLarge)),
             payloadBytes,
             onSent));
+  }
+
+  private void report(Message reply, long replyBytes) {
+    if (observer != null) {
+      Object operation =
+          message instanceof MasterRequest.Submit submit ? submit.command() : message;
+      observer.completed(
+          operation.getClass().getSimpleName(),
+          System.nanoTime() - arrivedNs,
+          payloadBytes + replyBytes,
+          reply instanceof ErrorReply error ? error.code().name() : "");
+    }
   }
 
   private static void nothing(@Nullable Throwable failure) {}

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.nbd;
 
+import dev.ashlar.protocol.OperationObserver;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.ProtocolException;
@@ -20,7 +21,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,6 +45,7 @@ public final class NbdServer implements AutoCloseable {
   private final SocketAddress address;
   private final Exports exports;
   private final BufferPool buffers = new BufferPool();
+  private volatile Function<String, @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -90,6 +94,11 @@ public final class NbdServer implements AutoCloseable {
     return address;
   }
 
+  /** Reports the requests of later connections to the observer of their export. */
+  public void observe(Function<String, OperationObserver> byExport) {
+    observers = byExport::apply;
+  }
+
   private void acceptConnections() {
     while (listener.isOpen()) {
       try {
@@ -122,7 +131,8 @@ public final class NbdServer implements AutoCloseable {
       configure(channel);
       Optional<Handshake.Session> session = handshake.negotiate();
       if (session.isPresent()) {
-        new Transmission(wire, session.get(), buffers).serve();
+        new Transmission(wire, session.get(), buffers, observers.apply(session.get().name()))
+            .serve();
       }
     } catch (ProtocolException e) {
       LOG.warn("Disconnected a client that violated the NBD protocol: {}", e.getMessage());

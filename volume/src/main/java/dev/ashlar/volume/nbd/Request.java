@@ -27,6 +27,19 @@ record Request(int flags, int type, long cookie, long offset, long length) {
     return (flags & flag) != 0;
   }
 
+  /** The name of the command in metrics. */
+  String operation() {
+    return switch (type) {
+      case Nbd.CMD_READ -> "read";
+      case Nbd.CMD_WRITE -> "write";
+      case Nbd.CMD_FLUSH -> "flush";
+      case Nbd.CMD_TRIM -> "trim";
+      case Nbd.CMD_WRITE_ZEROES -> "write_zeroes";
+      case Nbd.CMD_BLOCK_STATUS -> "block_status";
+      default -> "unsupported";
+    };
+  }
+
   boolean modifies() {
     return type == Nbd.CMD_WRITE || type == Nbd.CMD_TRIM || type == Nbd.CMD_WRITE_ZEROES;
   }

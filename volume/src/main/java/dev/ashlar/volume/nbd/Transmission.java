@@ -2,12 +2,14 @@ package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,16 +27,22 @@ final class Transmission {
   private final Handshake.Session session;
   private final BlockDevice device;
   private final BufferPool buffers;
+  private final @Nullable OperationObserver observer;
 
   /** In bytes. A minimum charge per request also limits their number. */
   private final Semaphore budget = new Semaphore(Nbd.MAX_PAYLOAD_BYTES);
 
   private volatile long lastLoggedNs = System.nanoTime() - LOG_INTERVAL_NS;
 
-  Transmission(Wire wire, Handshake.Session session, BufferPool buffers) {
+  Transmission(
+      Wire wire,
+      Handshake.Session session,
+      BufferPool buffers,
+      @Nullable OperationObserver observer) {
     this.wire = wire;
     this.session = session;
     this.buffers = buffers;
+    this.observer = observer;
     device = session.device();
   }
 
@@ -91,13 +99,17 @@ final class Transmission {
   }
 
   private ByteBuffer[] replyTo(Request request, List<ByteBuffer> payload) {
+    long startNs = observer == null ? 0 : System.nanoTime();
     Request.Failure failure;
     try {
-      return switch (request.type()) {
-        case Nbd.CMD_READ -> read(request, payload);
-        case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
-        default -> new ByteBuffer[] {modify(request, payload)};
-      };
+      ByteBuffer[] reply =
+          switch (request.type()) {
+            case Nbd.CMD_READ -> read(request, payload);
+            case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
+            default -> new ByteBuffer[] {modify(request, payload)};
+          };
+      report(request, startNs, "");
+      return reply;
     } catch (AshlarException e) {
       if (System.nanoTime() - lastLoggedNs >= LOG_INTERVAL_NS) {
         lastLoggedNs = System.nanoTime();
@@ -110,7 +122,15 @@ final class Transmission {
       LOG.error("Internal error in {} to {}", request, session.name(), e);
       failure = new Request.Failure(Nbd.EIO, "Internal error; see the gateway's log");
     }
+    report(request, startNs, failure.error() == Nbd.ENOSPC ? "ENOSPC" : "EIO");
     return new ByteBuffer[] {errorReply(request, failure)};
+  }
+
+  private void report(Request request, long startNs, String error) {
+    if (observer != null) {
+      observer.completed(
+          request.operation(), System.nanoTime() - startNs, request.payloadBytes(), error);
+    }
   }
 
   private ByteBuffer[] read(Request request, List<ByteBuffer> payload) throws AshlarException {

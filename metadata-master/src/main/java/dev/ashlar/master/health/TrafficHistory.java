@@ -1,0 +1,79 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorReply.Sample;
+import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
+import dev.ashlar.protocol.message.MonitorRequest.ReportTraffic;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.NullMarked;
+
+/** Client and rebuild throughput over the last ten minutes of a leader's term. Thread-safe. */
+@NullMarked
+public final class TrafficHistory {
+  private static final long SAMPLE_INTERVAL_MS = 2000;
+  private static final long RETENTION_MS = 600_000;
+
+  /** The rates of a server count as zero once it has missed this many reports. */
+  private static final int MISSED_REPORTS = 3;
+
+  private static final long MAX_REPORT_INTERVAL_MS = 10_000;
+
+  private record Rates(long read, long write, long expiresMs) {
+    static final Rates IDLE = new Rates(0, 0, 0);
+  }
+
+  private record Point(long atMs, long read, long write, long rebuild) {}
+
+  private final LongSupplier clockNs;
+  private final Map<String, Rates> servers = new HashMap<>();
+  private final Deque<Point> points = new ArrayDeque<>();
+
+  public TrafficHistory(LongSupplier clockNs) {
+    this.clockNs = clockNs;
+  }
+
+  public synchronized void report(ReportTraffic report) {
+    long validMs = MISSED_REPORTS * Math.clamp(report.intervalMs(), 0, MAX_REPORT_INTERVAL_MS);
+    servers.put(
+        report.server(), new Rates(report.readRate(), report.writeRate(), nowMs() + validMs));
+  }
+
+  /** Adds a sample if one is due. */
+  public synchronized void sample(LongSupplier rebuildRate) {
+    long now = nowMs();
+    if (!points.isEmpty() && now - points.getLast().atMs < SAMPLE_INTERVAL_MS) {
+      return;
+    }
+    servers.values().removeIf(rates -> rates.expiresMs <= now);
+    points.removeIf(point -> now - point.atMs > RETENTION_MS);
+    points.add(
+        new Point(
+            now,
+            servers.values().stream().mapToLong(Rates::read).sum(),
+            servers.values().stream().mapToLong(Rates::write).sum(),
+            rebuildRate.getAsLong()));
+  }
+
+  public synchronized MonitorReply.Activity activity(Map<String, String> machineOfServer) {
+    List<ServerActivity> current = new ArrayList<>();
+    machineOfServer.forEach((server, machine) -> {
+      Rates rates = servers.getOrDefault(server, Rates.IDLE);
+      current.add(new ServerActivity(server, machine, rates.read, rates.write));
+    });
+    long now = nowMs();
+    return new MonitorReply.Activity(
+        current,
+        points.stream().map(p -> new Sample(now - p.atMs, p.read, p.write, p.rebuild)).toList());
+  }
+
+  private long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(clockNs.getAsLong());
+  }
+}

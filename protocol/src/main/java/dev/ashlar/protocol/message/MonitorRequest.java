@@ -1,0 +1,25 @@
+package dev.ashlar.protocol.message;
+
+/** Requests that serve the web console. */
+public sealed interface MonitorRequest extends MasterRequest.Monitor {
+  /**
+   * A chunk server's client traffic in bytes per second over the last {@code intervalMs}. Idle
+   * servers send none. Answered by {@link MasterReply.Done}.
+   */
+  @Tag(2400)
+  record ReportTraffic(String server, long readRate, long writeRate, long intervalMs)
+      implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Activity}. */
+  @Tag(2401)
+  record GetActivity() implements MonitorRequest {}
+
+  /**
+   * The URL of this master's console. Any master answers, with a {@link MasterReply.Text} that is
+   * empty if it serves no console.
+   *
+   * @param login whether a secure cluster should return a one-time login link for the caller
+   */
+  @Tag(2402)
+  record GetConsole(boolean login) implements MonitorRequest {}
+}
