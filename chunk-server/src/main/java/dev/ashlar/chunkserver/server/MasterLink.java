@@ -49,6 +49,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   private volatile boolean stopping;
   private volatile String leader = "";
   private volatile boolean connected;
+  private volatile boolean leaderTooOld;
 
   /**
    * @param heartbeat makes the message around what the outbox holds
@@ -137,6 +138,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
         guess.leads(o.masters());
         if (!master.equals(leader)) {
           LOG.info("{} connected to the leader at {}", server, master);
+          leaderTooOld = false;
         }
         leader = master;
         boolean more = outbox.told(batch);
@@ -181,7 +183,19 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
 
   /** Sends a message to the leader without waiting. It may be lost, or unknown to an old leader. */
   void post(MasterRequest message) {
-    RpcSender.discard(client.send(leader, message, null, HEARTBEAT_LIMIT));
+    if (leaderTooOld) {
+      return; // it would log every message
+    }
+    var _ =
+        client
+            .send(leader, message, null, HEARTBEAT_LIMIT)
+            .whenComplete((reply, failure) -> {
+              if (reply != null) {
+                reply.close();
+              }
+              leaderTooOld =
+                  failure instanceof AshlarException e && e.code() == ErrorCode.UNSUPPORTED_VERSION;
+            });
   }
 
   private MasterReply send(String master, MasterRequest request, Duration limit)

@@ -45,7 +45,7 @@ public final class NbdServer implements AutoCloseable {
   private final SocketAddress address;
   private final Exports exports;
   private final BufferPool buffers = new BufferPool();
-  private volatile Function<String, @Nullable OperationObserver> observers = _ -> null;
+  private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -96,7 +96,7 @@ public final class NbdServer implements AutoCloseable {
 
   /** Reports the requests of later connections to the observer of their export. */
   public void observe(Function<String, OperationObserver> byExport) {
-    observers = byExport::apply;
+    observers = byExport;
   }
 
   private void acceptConnections() {
