@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -102,6 +103,7 @@ public final class RoleTable {
         MasterRequest.GetPack.class,
         MasterRequest.ExplainBlocks.class,
         MasterRequest.GetRisk.class,
+        MonitorRequest.GetActivity.class,
         MasterRequest.GetInventory.class,
         ExtentRequest.ListFileCandidates.class,
         ExtentRequest.ListChunkCandidates.class,
@@ -114,6 +116,7 @@ public final class RoleTable {
         Privilege.ADMIN,
         MasterRequest.Administer.class,
         FeatureRequest.Upgrade.class,
+        MonitorRequest.GetConsole.class,
         ScrubRequest.Start.class,
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
@@ -124,6 +127,7 @@ public final class RoleTable {
         Privilege.CHUNK_SERVER,
         MasterRequest.Heartbeat.class,
         MasterRequest.BlockDigests.class,
+        MonitorRequest.ReportTraffic.class,
         MasterRequest.BlockReport.class,
         ScrubRequest.Locate.class);
   }
