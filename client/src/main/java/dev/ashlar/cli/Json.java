@@ -14,8 +14,10 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.OutputStreamWriter;
+import java.io.PrintStream;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.io.Writer;
 import java.lang.reflect.Array;
 import java.lang.reflect.RecordComponent;
 import java.util.LinkedHashMap;
@@ -51,6 +53,43 @@ public final class Json {
   /** On many lines, indented by two. Java arrays stay on one line. */
   public static String pretty(@Nullable Object value) {
     return render(value, indented());
+  }
+
+  /** Prints {@link #pretty} and a line break, without holding the whole text in memory. */
+  public static void printPretty(Object value, PrintStream target) throws IOException {
+    try (JsonGenerator out = FACTORY.createGenerator(new HarmlessLines(target))) {
+      write(out.setPrettyPrinter(indented()), value);
+      out.writeRaw('\n');
+    }
+  }
+
+  /** Passes complete lines on, with terminal controls escaped. */
+  private static final class HarmlessLines extends Writer {
+    private final PrintStream target;
+    private final StringBuilder pending = new StringBuilder();
+
+    HarmlessLines(PrintStream target) {
+      this.target = target;
+    }
+
+    @Override
+    public void write(char[] text, int offset, int length) {
+      int end = pending.append(text, offset, length).lastIndexOf("\n") + 1;
+      if (end > 0) {
+        target.println(harmless(pending.substring(0, end)));
+        pending.delete(0, end);
+      }
+    }
+
+    @Override
+    public void flush() {
+      target.flush();
+    }
+
+    @Override
+    public void close() {
+      flush();
+    }
   }
 
   /** Streams a JSON array of any length, one element per line. Does not own the stream. */
@@ -91,8 +130,12 @@ public final class Json {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    // JSON allows raw C1 and bidirectional controls in strings, but terminals act on them.
-    return text.toString().lines().map(Terminal::harmless).collect(Collectors.joining("\n"));
+    return harmless(text.toString());
+  }
+
+  /** JSON allows raw C1 and bidirectional controls in strings, but terminals act on them. */
+  private static String harmless(String json) {
+    return json.lines().map(Terminal::harmless).collect(Collectors.joining("\n"));
   }
 
   private static void write(JsonGenerator out, @Nullable Object value) throws IOException {

@@ -3,6 +3,10 @@ package dev.ashlar.cli;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +51,15 @@ class JsonTest {
   @Test
   void keepsNumberArraysOnOneLine() {
     assertEquals("{\n  \"a\": [1, 2]\n}", Json.pretty(Map.of("a", new long[] {1, 2})));
+  }
+
+  @Test
+  void printingEqualsTheRenderedText() throws Exception {
+    Object value =
+        Collections.nCopies(2_000, new Inner(new int[] {1}, List.of("😀\n" + (char) 0x9b)));
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    Json.printPretty(value, new PrintStream(printed, false, StandardCharsets.UTF_8));
+    assertEquals(Json.pretty(value) + "\n", printed.toString(StandardCharsets.UTF_8));
   }
 
   @Test

@@ -314,11 +314,11 @@ final class Demo {
 
   private void verify(AshlarFileSystem fs, Truth truth) throws IOException {
     long t = begin("fsck --verify: every byte on every disk, parity against data");
-    try (ClusterFsck blocks = new ClusterFsck(fs)) {
-      List<String> told = new ArrayList<>();
-      FsckReport report =
-          new Fsck(blocks, silentProgress(), p -> told.add(p.path() + " " + p.detail()))
-              .run("/", null, true);
+    List<String> told = new ArrayList<>();
+    try (ClusterFsck blocks = new ClusterFsck(fs);
+        Fsck fsck =
+            new Fsck(blocks, silentProgress(), p -> told.add(p.path() + " " + p.detail()))) {
+      FsckReport report = fsck.run("/", null, true);
       if (!report.clean()) {
         throw new FailedException("fsck found " + report.counts() + ", first: " + told.getFirst());
       }

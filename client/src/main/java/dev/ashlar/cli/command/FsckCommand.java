@@ -21,11 +21,10 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import org.apache.commons.cli.Options;
@@ -54,6 +53,7 @@ public final class FsckCommand implements CliCommand {
     Reports blocks that are missing, corrupt or unreferenced, chunks without full redundancy, and files that lost data. With REMOTE, checks only that path.
     --verify reads every byte, checks it against the writer's checksums and compares parity with data.
     Exit code 0 only if nothing is wrong. Blocks of writes and deletions under way are counted, but are not errors.
+    A large cluster needs a temporary file in $TMPDIR (default /var/tmp) of about 50 bytes per block.
     """;
   }
 
@@ -76,15 +76,15 @@ public final class FsckCommand implements CliCommand {
     Terminal terminal = in.terminal();
     try (Connection connection = Connection.open(in);
         ClusterFsck cluster = new ClusterFsck(connection.fs());
-        Progress progress = Progress.start("fsck", terminal)) {
+        Progress progress = Progress.start("fsck", terminal);
+        Fsck fsck = new Fsck(cluster, progress, p -> tell(in, progress, p))) {
       FsckReport report =
-          new Fsck(cluster, progress, p -> tell(in, progress, p))
-              .run(
-                  Paths.normalize(path),
-                  operands.isEmpty() ? null : below(connection.files(), path),
-                  in.has("verify"));
+          fsck.run(
+              Paths.normalize(path),
+              operands.isEmpty() ? null : below(fsck, connection.files(), path),
+              in.has("verify"));
       if (in.has("json")) {
-        terminal.out().println(Json.pretty(report));
+        Json.printPretty(report, terminal.out());
       } else {
         print(report, terminal.out());
         RollbackFindings.print(connection.fs(), report, terminal.out());
@@ -135,18 +135,17 @@ public final class FsckCommand implements CliCommand {
   }
 
   /** The inodes of the files at and below a path. */
-  private static LongPredicate below(RemoteFiles files, String path) throws IOException {
-    Set<Long> inodes = new HashSet<>();
-    collect(files, files.resolve(Paths.normalize(path), true).attr(), inodes);
-    return inodes::contains;
+  private static LongPredicate below(Fsck fsck, RemoteFiles files, String path) throws IOException {
+    Attr top = files.resolve(Paths.normalize(path), true).attr();
+    return fsck.select(inodes -> collect(files, top, inodes));
   }
 
-  private static void collect(RemoteFiles files, @Nullable Attr attr, Set<Long> inodes) {
+  private static void collect(RemoteFiles files, @Nullable Attr attr, LongConsumer inodes) {
     if (attr == null || attr.type() == FileType.SYMLINK) {
       return;
     }
     if (!attr.isDirectory()) {
-      inodes.add(attr.inode());
+      inodes.accept(attr.inode());
       return;
     }
     Iterator<MasterReply.Entry> entries = files.listPresent(attr.inode());

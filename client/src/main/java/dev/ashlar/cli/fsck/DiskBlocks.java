@@ -2,27 +2,34 @@ package dev.ashlar.cli.fsck;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import java.util.Arrays;
-import java.util.BitSet;
 
 /**
- * What one disk has, in the order of the keys, in few bytes a block, and which of it files are
- * known to need. Filled by one thread; then {@link #find} and {@link #need} are for one thread too.
+ * The blocks of one disk in key order, and which of them files need. Kept in {@link Scratch}; for
+ * one thread at a time.
  */
 final class DiskBlocks {
-  private static final int FIRST_CAPACITY = 1_024;
-  private static final int SEALED = 1;
+  // The words of one block.
+  private static final int CHUNK = 0;
+  private static final int VERSION = 1;
+  private static final int GROUP = 2;
+  private static final int EPOCH = 3;
+  private static final int LENGTH = 4;
+  private static final int ROOT_AND_INDEX = 5;
+  private static final int WORDS = 6;
 
-  private long[] chunks = new long[FIRST_CAPACITY];
-  private long[] versions = new long[FIRST_CAPACITY];
-  private long[] groups = new long[FIRST_CAPACITY];
-  private long[] epochs = new long[FIRST_CAPACITY];
-  private int[] indexes = new int[FIRST_CAPACITY];
-  private int[] lengths = new int[FIRST_CAPACITY];
-  private int[] roots = new int[FIRST_CAPACITY];
-  private byte[] flags = new byte[FIRST_CAPACITY];
-  private final BitSet needed = new BitSet();
-  private int size;
+  private final SparseArray words;
+  private final IdSet unsealed;
+  private final IdSet needed;
+  private long size;
+
+  /** The position after the last hit: files mostly refer to chunks in the order of their ids. */
+  private long likelyNext;
+
+  DiskBlocks(Scratch scratch) {
+    words = new SparseArray(scratch);
+    unsealed = new IdSet(scratch);
+    needed = new IdSet(scratch);
+  }
 
   /**
    * Adds the next block.
@@ -34,76 +41,79 @@ final class DiskBlocks {
       throw new IllegalArgumentException(
           "Blocks are not listed in order: " + e.block() + " after " + key(size - 1));
     }
-    if (size == chunks.length) {
-      grow();
+    long at = size * WORDS;
+    words.set(at + CHUNK, e.block().chunk());
+    words.set(at + VERSION, e.block().version());
+    words.set(at + GROUP, e.group());
+    words.set(at + EPOCH, e.epoch());
+    words.set(at + LENGTH, e.length());
+    words.set(
+        at + ROOT_AND_INDEX,
+        (long) e.root() << Integer.SIZE | Integer.toUnsignedLong(e.block().index()));
+    if (!e.sealed()) {
+      unsealed.add(size);
     }
-    chunks[size] = e.block().chunk();
-    versions[size] = e.block().version();
-    indexes[size] = e.block().index();
-    groups[size] = e.group();
-    epochs[size] = e.epoch();
-    lengths[size] = (int) e.length();
-    roots[size] = e.root();
-    flags[size] = (byte) (e.sealed() ? SEALED : 0);
     size++;
   }
 
-  private void grow() {
-    int capacity = size * 2;
-    chunks = Arrays.copyOf(chunks, capacity);
-    versions = Arrays.copyOf(versions, capacity);
-    groups = Arrays.copyOf(groups, capacity);
-    epochs = Arrays.copyOf(epochs, capacity);
-    indexes = Arrays.copyOf(indexes, capacity);
-    lengths = Arrays.copyOf(lengths, capacity);
-    roots = Arrays.copyOf(roots, capacity);
-    flags = Arrays.copyOf(flags, capacity);
-  }
-
-  int size() {
+  long size() {
     return size;
   }
 
-  /** Where a block stands, negative if it is not there. */
-  int find(BlockKey block) {
-    int low = 0;
-    int high = size - 1;
-    while (low <= high) {
-      int middle = (low + high) >>> 1;
-      int c = compare(middle, block);
+  /** The position of a block, negative if it is not there. */
+  long find(BlockKey block) {
+    long low = 0;
+    long high = size - 1;
+    for (long probe = Math.min(likelyNext, high); low <= high; probe = (low + high) >>> 1) {
+      int c = compare(probe, block);
       if (c == 0) {
-        return middle;
+        likelyNext = probe + 1;
+        return probe;
       }
       if (c < 0) {
-        low = middle + 1;
+        low = probe + 1;
       } else {
-        high = middle - 1;
+        high = probe - 1;
       }
     }
     return -1;
   }
 
-  private int compare(int at, BlockKey block) {
-    return key(at).compareTo(block);
+  private int compare(long at, BlockKey block) {
+    int byChunk = Long.compare(field(at, CHUNK), block.chunk());
+    return byChunk != 0 ? byChunk : key(at).compareTo(block);
   }
 
-  BlockKey key(int at) {
-    return new BlockKey(chunks[at], versions[at], indexes[at]);
+  private long field(long at, int field) {
+    return words.get(at * WORDS + field);
   }
 
-  BlockEntry entry(int at) {
+  private BlockKey key(long at) {
+    return new BlockKey(field(at, CHUNK), field(at, VERSION), (int) field(at, ROOT_AND_INDEX));
+  }
+
+  BlockEntry entry(long at) {
     return new BlockEntry(
-        key(at), groups[at], lengths[at], roots[at], epochs[at], flags[at] == SEALED);
+        key(at),
+        field(at, GROUP),
+        field(at, LENGTH),
+        (int) (field(at, ROOT_AND_INDEX) >> Integer.SIZE),
+        field(at, EPOCH),
+        !unsealed.contains(at));
   }
 
   /** Some file needs the block at this place. */
-  void need(int at) {
-    needed.set(at);
+  void need(long at) {
+    needed.add(at);
   }
 
   /** The first block from {@code at} on that no file is known to need, -1 if there is none. */
-  int nextUnneeded(int at) {
-    int next = needed.nextClearBit(at);
-    return next < size ? next : -1;
+  long nextUnneeded(long at) {
+    for (long next = at; next < size; next++) {
+      if (!needed.contains(next)) {
+        return next;
+      }
+    }
+    return -1;
   }
 }

@@ -1,9 +1,10 @@
 package dev.ashlar.cli.fsck;
 
-import java.util.ArrayList;
+import java.util.AbstractList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
@@ -15,11 +16,15 @@ final class Findings {
   static final int KEPT = 1_000;
 
   private final Map<Problem.Kind, Long> counts = new EnumMap<>(Problem.Kind.class);
-  private final List<Problem> kept = new ArrayList<>();
+  private final Scratch scratch;
+  private final SparseArray addresses;
   private final Consumer<Problem> listener;
+  private int kept;
   private int others;
 
-  Findings(Consumer<Problem> listener) {
+  Findings(Scratch scratch, Consumer<Problem> listener) {
+    this.scratch = scratch;
+    addresses = new SparseArray(scratch);
     this.listener = listener;
   }
 
@@ -27,7 +32,8 @@ final class Findings {
     counts.merge(p.kind(), 1L, Long::sum);
     if (p.kind().isLoss() || others < KEPT) {
       others += p.kind().isLoss() ? 0 : 1;
-      kept.add(p);
+      addresses.set(kept, scratch.write(p));
+      kept++;
       listener.accept(p);
     }
   }
@@ -36,7 +42,23 @@ final class Findings {
     return new EnumMap<>(counts);
   }
 
+  /** A view that reads from the scratch space. */
   synchronized List<Problem> kept() {
-    return List.copyOf(kept);
+    int size = kept;
+    return new AbstractList<>() {
+      @Override
+      public Problem get(int index) {
+        return problem(Objects.checkIndex(index, size));
+      }
+
+      @Override
+      public int size() {
+        return size;
+      }
+    };
+  }
+
+  private synchronized Problem problem(int index) {
+    return scratch.read(Problem.class, addresses.get(index));
   }
 }

@@ -23,13 +23,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -39,8 +38,11 @@ import org.jspecify.annotations.Nullable;
  * asks about the blocks that no file needs. What seems wrong is looked at once more, since the
  * cluster goes on working meanwhile. For one thread; disks are listed and chunks verified by {@link
  * Tasks}.
+ *
+ * <p>Everything that grows with the data is kept in {@link Scratch}, including the problems of the
+ * report: read them before closing this object.
  */
-public final class Fsck {
+public final class Fsck implements AutoCloseable {
   private static final int PAGE = 1_000;
   private static final int PARALLEL = 8;
 
@@ -56,22 +58,20 @@ public final class Fsck {
 
   private final FsckCluster cluster;
   private final Progress progress;
+  private final Scratch scratch;
   private final Findings findings;
   private final Map<Long, DiskBlocks> listed = new ConcurrentHashMap<>();
   private final Map<Long, ClusterStatus.Disk> disks = new HashMap<>();
   private final Map<String, String> addresses = new HashMap<>();
+  private final Map<String, Policy> policies = new HashMap<>();
   private final AtomicLong verifiedChunks = new AtomicLong();
   private final AtomicLong verifiedBytes = new AtomicLong();
   private final List<Stranger> garbage = new ArrayList<>();
 
   /** A chunk is checked once, however many files refer to it. */
-  private final ChunkIdSet checked = new ChunkIdSet();
+  private final IdSet checked;
 
-  /** Unreadable chunks by id: every file that refers to one is named. */
-  private final Map<Long, Problem> losses = new HashMap<>();
-
-  /** The unreadable chunks already reported for the file that is being checked. */
-  private final Set<Long> reported = new HashSet<>();
+  private final UnreadableChunks unreadable;
 
   private long files;
   private long chunks;
@@ -97,9 +97,30 @@ public final class Fsck {
    *     other problems
    */
   public Fsck(FsckCluster cluster, Progress progress, Consumer<Problem> listener) {
+    this(cluster, progress, listener, new Scratch());
+  }
+
+  Fsck(FsckCluster cluster, Progress progress, Consumer<Problem> listener, Scratch scratch) {
     this.cluster = cluster;
     this.progress = progress;
-    this.findings = new Findings(listener);
+    this.scratch = scratch;
+    findings = new Findings(scratch, listener);
+    checked = new IdSet(scratch);
+    unreadable = new UnreadableChunks(scratch);
+  }
+
+  /**
+   * Returns a selection for {@link #run} of all inodes that {@code source} passes to its argument.
+   */
+  public LongPredicate select(Consumer<LongConsumer> source) {
+    IdSet inodes = new IdSet(scratch);
+    source.accept(inodes::add);
+    return inodes::contains;
+  }
+
+  @Override
+  public void close() throws IOException {
+    scratch.close();
   }
 
   /**
@@ -114,11 +135,7 @@ public final class Fsck {
       throws IOException {
     listDisks();
     Tasks verifying =
-        new Tasks(
-            PARALLEL,
-            sentence ->
-                findings.add(
-                    new Problem(Problem.Kind.UNVERIFIED, "", -1, "", -1, "", "", sentence)));
+        new Tasks(PARALLEL, sentence -> taskFailed(Problem.Kind.UNVERIFIED, sentence));
     for (ScanContent request = ScanContent.all(PAGE); request != null; ) {
       ContentPage page = cluster.scanContent(request);
       for (FileContent file : page.files()) {
@@ -129,6 +146,7 @@ public final class Fsck {
       request = page.next();
     }
     verifying.join();
+    scratch.requireIntact();
     if (selected == null) {
       strangers();
     }
@@ -150,15 +168,16 @@ public final class Fsck {
         findings.kept());
   }
 
+  private void taskFailed(Problem.Kind kind, String sentence) {
+    if (scratch.isIntact()) { // otherwise the fault is local, and ends the run
+      findings.add(new Problem(kind, "", -1, "", -1, "", "", sentence));
+    }
+  }
+
   private void listDisks() throws IOException {
     ClusterStatus status = cluster.status();
     status.servers().forEach(s -> addresses.put(s.name(), s.address()));
-    Tasks tasks =
-        new Tasks(
-            PARALLEL,
-            sentence ->
-                findings.add(
-                    new Problem(Problem.Kind.UNREACHABLE, "", -1, "", -1, "", "", sentence)));
+    Tasks tasks = new Tasks(PARALLEL, sentence -> taskFailed(Problem.Kind.UNREACHABLE, sentence));
     for (ClusterStatus.Disk d : status.disks()) {
       disks.put(d.id(), d);
       if (d.state().equals("up") || d.state().equals("full") || d.state().equals("suspect")) {
@@ -187,7 +206,7 @@ public final class Fsck {
   }
 
   private void list(ClusterStatus.Disk disk) throws IOException {
-    DiskBlocks blocks = new DiskBlocks();
+    DiskBlocks blocks = new DiskBlocks(scratch);
     BlockKey after = START;
     boolean more = true;
     while (more) {
@@ -206,7 +225,7 @@ public final class Fsck {
   /** The entry of a block on its disk, noted as needed; null if it is not there. */
   private @Nullable BlockEntry find(ChunkPlace c, int i) {
     DiskBlocks blocks = listed.get(c.blocks().get(i).disk());
-    int at = blocks == null ? -1 : blocks.find(new BlockKey(c.chunk(), c.version(), i));
+    long at = blocks == null ? -1 : blocks.find(new BlockKey(c.chunk(), c.version(), i));
     if (blocks == null || at < 0) {
       return null;
     }
@@ -218,20 +237,22 @@ public final class Fsck {
     if (!file.continued()) {
       files++;
       bytes += file.attr().size();
-      reported.clear();
+
       progress.expect(1, 0);
     }
     for (Chunk chunk : file.chunks()) {
       ChunkPlace c = chunk.place();
-      ChunkUse use = new ChunkUse(file.path(), c.index(), Policy.parse(chunk.policy()));
-      Problem loss = losses.get(c.chunk());
+      ChunkUse use =
+          new ChunkUse(
+              file.path(), c.index(), policies.computeIfAbsent(chunk.policy(), Policy::parse));
+      Problem loss = unreadable.visit(c.chunk(), file.attr().inode());
       if (checked.add(c.chunk())) {
-        check(use, c);
+        check(file.attr().inode(), use, c);
         if (verify) {
           progress.expect(0, c.storedLength());
           verifying.start(file.path() + ", chunk " + c.index(), () -> verify(use, c));
         }
-      } else if (loss != null && reported.add(c.chunk())) {
+      } else if (loss != null) {
         findings.add(problem(loss.kind(), use, c, -1, loss.detail()));
       }
     }
@@ -240,12 +261,11 @@ public final class Fsck {
     }
   }
 
-  private void check(ChunkUse use, ChunkPlace c) throws IOException {
+  private void check(long inode, ChunkUse use, ChunkPlace c) throws IOException {
     chunks++;
     for (Problem p : again(use, c, faults(use, c))) {
       if (p.kind().isLoss()) {
-        losses.put(c.chunk(), p);
-        reported.add(c.chunk());
+        unreadable.add(c.chunk(), inode, p);
       }
       findings.add(p);
     }
@@ -442,7 +462,7 @@ public final class Fsck {
     for (Map.Entry<Long, DiskBlocks> e : listed.entrySet()) {
       List<BlockEntry> unneeded = new ArrayList<>();
       DiskBlocks blocks = e.getValue();
-      for (int at = blocks.nextUnneeded(0); at >= 0; at = blocks.nextUnneeded(at + 1)) {
+      for (long at = blocks.nextUnneeded(0); at >= 0; at = blocks.nextUnneeded(at + 1)) {
         unneeded.add(blocks.entry(at));
         if (unneeded.size() == PAGE) {
           judge(e.getKey(), unneeded);

@@ -11,9 +11,14 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
+import java.util.SortedSet;
+import java.util.TreeSet;
 
 /** Explains a report of fsck when the metadata is older than the disks. */
 public final class RollbackFindings {
+  /** Longer lists of paths are sorted in parts, to bound memory. */
+  private static final int SORTED_PATHS = 20_000;
+
   private RollbackFindings() {}
 
   /** Prints the changes since the time of the metadata; nothing if the metadata is current. */
@@ -37,18 +42,31 @@ public final class RollbackFindings {
             : "Changes since the backup of "
                 + Instant.ofEpochSecond(state.backupTimeMs() / 1000)
                 + ":");
-    report.problems().stream()
-        .filter(p -> p.kind() == Problem.Kind.LOST)
-        .map(Problem::path)
-        .distinct()
-        .sorted()
-        .forEach(
-            path -> out.println("  deleted, rewritten or relocated: " + Terminal.harmless(path)));
+    printLostPaths(report, out);
     out.println(
         "  written since, and kept: "
             + report.counts().getOrDefault(Problem.Kind.UNEXPECTED, 0L)
             + " blocks (disks do not record file names)");
     out.println(advice(state));
+  }
+
+  private static void printLostPaths(FsckReport report, PrintStream out) {
+    SortedSet<String> paths = new TreeSet<>();
+    for (Problem problem : report.problems()) { // those of one file are adjacent
+      if (problem.kind() == Problem.Kind.LOST && !paths.contains(problem.path())) {
+        if (paths.size() == SORTED_PATHS) {
+          drain(paths, out);
+        }
+        paths.add(problem.path());
+      }
+    }
+    drain(paths, out);
+  }
+
+  private static void drain(SortedSet<String> paths, PrintStream out) {
+    paths.forEach(
+        path -> out.println("  deleted, rewritten or relocated: " + Terminal.harmless(path)));
+    paths.clear();
   }
 
   /**
@@ -59,8 +77,9 @@ public final class RollbackFindings {
   public static void requireCompleteFiles(AshlarFileSystem fs, Terminal terminal)
       throws IOException {
     try (ClusterFsck cluster = new ClusterFsck(fs);
-        Progress progress = Progress.start("fsck", terminal)) {
-      FsckReport report = new Fsck(cluster, progress, _ -> {}).run("/", null, false);
+        Progress progress = Progress.start("fsck", terminal);
+        Fsck fsck = new Fsck(cluster, progress, _ -> {})) {
+      FsckReport report = fsck.run("/", null, false);
       if (report.counts().keySet().stream().anyMatch(kind -> kind != Problem.Kind.UNEXPECTED)) {
         throw new FailedException(
             "Some blocks are missing or unreachable, and their rebuild may need the kept blocks. Wait for the rebuild and remove the files that 'ashlar fsck' still reports as lost, or use --force");

@@ -2,8 +2,10 @@ package dev.ashlar.cli.fsck;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.TestTerminal;
 import dev.ashlar.protocol.BlockKey;
@@ -12,6 +14,8 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +27,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class FsckTest {
   private final FakeFsckCluster cluster = new FakeFsckCluster();
@@ -35,14 +40,21 @@ class FsckTest {
     }
   }
 
+  @TempDir Path temporary;
+
   private FsckReport run(boolean verify) throws IOException {
     return run("/", null, verify);
   }
 
   private FsckReport run(String path, @Nullable LongPredicate selected, boolean verify)
       throws IOException {
-    try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal())) {
-      return new Fsck(cluster, progress, told::add).run(path, selected, verify);
+    try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal());
+        // With one page in memory, every case goes through the file.
+        Fsck fsck = new Fsck(cluster, progress, told::add, new Scratch(temporary, 1))) {
+      int before = told.size();
+      FsckReport report = fsck.run(path, selected, verify);
+      assertEquals(told.subList(before, told.size()), report.problems());
+      return report;
     }
   }
 
@@ -73,6 +85,14 @@ class FsckTest {
     assertEquals(Map.of(Problem.Kind.MISSING, 1L), r.counts());
     assertEquals(4, told.getFirst().index());
     assertTrue(run("/f7", i -> i == 7, false).clean());
+  }
+
+  @Test
+  void anUnusableTemporaryDirectoryIsAnErrorAndNoFinding() {
+    temporary = temporary.resolve("absent");
+    UncheckedIOException e = assertThrows(UncheckedIOException.class, () -> run(false));
+    assertTrue(Program.explain(e).contains("Set TMPDIR"), Program.explain(e));
+    assertEquals(List.of(), told);
   }
 
   @Test
@@ -252,7 +272,7 @@ class FsckTest {
   /** After a large loss there are many lesser problems, and they may come first. */
   @Test
   void aLossIsToldHoweverManyProblemsCameBefore() {
-    Findings findings = new Findings(told::add);
+    Findings findings = new Findings(new Scratch(), told::add);
     for (int i = 0; i < 2 * Findings.KEPT; i++) {
       findings.add(new Problem(Problem.Kind.DEGRADED, "/f" + i, 0, "", 0, "", "", ""));
     }

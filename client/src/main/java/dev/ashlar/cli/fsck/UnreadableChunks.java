@@ -1,0 +1,36 @@
+package dev.ashlar.cli.fsck;
+
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers unreadable chunks in {@link Scratch}, so that each file that refers to one is named
+ * once. Files must come one after the other. Not thread-safe.
+ */
+@NullMarked
+final class UnreadableChunks {
+  private final Scratch scratch;
+  private final SparseArray problemByChunk;
+  private final SparseArray lastFileByChunk;
+
+  UnreadableChunks(Scratch scratch) {
+    this.scratch = scratch;
+    problemByChunk = new SparseArray(scratch);
+    lastFileByChunk = new SparseArray(scratch);
+  }
+
+  void add(long chunk, long inode, Problem problem) {
+    problemByChunk.set(chunk, scratch.write(problem));
+    lastFileByChunk.set(chunk, inode);
+  }
+
+  /** Returns the chunk's problem, or null if it is readable or was reported for this file. */
+  @Nullable Problem visit(long chunk, long inode) {
+    long address = problemByChunk.get(chunk);
+    if (address == 0 || lastFileByChunk.get(chunk) == inode) {
+      return null;
+    }
+    lastFileByChunk.set(chunk, inode);
+    return scratch.read(Problem.class, address);
+  }
+}

@@ -1,0 +1,148 @@
+package dev.ashlar.cli.fsck;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.TestTerminal;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.BlockFate;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import dev.ashlar.testing.JavaProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks a generated cluster in a process whose heap holds neither its blocks nor its losses. */
+final class FsckMemoryTest {
+  private static final int FILES = Integer.getInteger("ashlar.fsck.files", 400_000);
+  private static final int LOST_EVERY = 4;
+
+  @Test
+  void blocksAndLossesNeedNotFitInTheHeap(@TempDir Path dir) throws Exception {
+    Path json = dir.resolve("report.json");
+    Path errors = dir.resolve("errors");
+    ProcessBuilder builder =
+        new ProcessBuilder(
+            JavaProcess.command(
+                FsckMemoryTest.class.getName(),
+                "-Xmx40m",
+                "-XX:TieredStopAtLevel=1",
+                "-Dashlar.fsck.files=" + FILES));
+    builder.environment().put("TMPDIR", dir.toString());
+    Process process = builder.redirectOutput(json.toFile()).redirectError(errors.toFile()).start();
+    try {
+      assertTrue(process.waitFor(10, TimeUnit.MINUTES));
+    } finally {
+      process.destroyForcibly();
+    }
+    assertEquals(0, process.exitValue(), Files.readString(errors));
+    try (Stream<String> lines = Files.lines(json)) {
+      assertEquals(
+          FILES / LOST_EVERY, lines.filter(line -> line.contains("\"kind\": \"LOST\"")).count());
+    }
+  }
+
+  public static void main(String[] arguments) throws IOException {
+    try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal());
+        Fsck fsck = new Fsck(new Generated(), progress, _ -> {})) {
+      LongPredicate all = fsck.select(LongStream.rangeClosed(1, FILES)::forEach);
+      FsckReport report = fsck.run("/", all, false);
+      long lost = FILES / LOST_EVERY;
+      assertEquals(3L * FILES, report.blocks());
+      assertEquals(
+          Map.of(Problem.Kind.LOST, lost, Problem.Kind.DEGRADED, 3 * lost), report.counts());
+      Json.printPretty(report, System.out);
+    }
+  }
+
+  /** File n has chunk n, and is otherwise like the only file of a template cluster. */
+  private static final class Generated implements FsckCluster {
+    private final FakeFsckCluster template = new FakeFsckCluster();
+
+    Generated() {
+      template.file(1);
+    }
+
+    @Override
+    public ClusterStatus status() {
+      return template.status();
+    }
+
+    @Override
+    public MasterReply.Files scanFiles(MasterRequest.ScanFiles request) {
+      List<MasterReply.FileChunks> page =
+          LongStream.rangeClosed(request.after() + 1, FILES)
+              .limit(request.limit())
+              .mapToObj(this::file)
+              .toList();
+      return new MasterReply.Files(page, request.after() + page.size() < FILES, 0);
+    }
+
+    private MasterReply.FileChunks file(long n) {
+      Attr attr = new Attr(n, FileType.FILE, 0644, 0, 0, 1, 1, 1, 0, 0, 0, "rs-2-1");
+      return new MasterReply.FileChunks(attr, "/f" + n, List.of(inspect(1, n)), 0);
+    }
+
+    @Override
+    public ChunkPlace inspect(long group, long chunk) {
+      ChunkPlace c = template.files.get(1L).chunks().getFirst();
+      List<BlockPlace> blocks =
+          chunk % LOST_EVERY == 0 ? Collections.nCopies(3, BlockPlace.NOWHERE) : c.blocks();
+      return new ChunkPlace(
+          0, chunk, 1, 0, c.storedLength(), c.validLength(), 1, 1, blocks, c.roots(), c.token());
+    }
+
+    @Override
+    public ChunkReply.Blocks listBlocks(String server, long disk, BlockKey after, int limit) {
+      BlockEntry b = template.disks.get(disk).firstEntry().getValue();
+      List<BlockEntry> page =
+          LongStream.rangeClosed(Math.max(0, after.chunk()) + 1, FILES)
+              .limit(limit)
+              .mapToObj(n ->
+                  new BlockEntry(
+                      new BlockKey(n, 1, b.block().index()), 1, b.length(), b.root(), 1, true))
+              .toList();
+      return new ChunkReply.Blocks(page, page.size() == limit);
+    }
+
+    @Override
+    public ChunkReply.BlockInfo statBlock(String server, long disk, BlockKey block) {
+      throw new AssertionError(block + " was listed, but not found");
+    }
+
+    @Override
+    public List<BlockFate> fates(long disk, List<BlockEntry> blocks) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void pause(Duration time) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public List<String> verify(String policy, ChunkPlace chunk) {
+      throw new UnsupportedOperationException();
+    }
+  }
+}
