@@ -99,7 +99,7 @@ final class BenchCluster implements AutoCloseable {
     execute(List.of("kill", "-" + signal, "" + process(name).pid()));
   }
 
-  private ProcessHandle process(String name) throws IOException {
+  ProcessHandle process(String name) throws IOException {
     ProcessHandle process = Processes.running(dir).get(name);
     if (process == null) {
       throw new IOException(name + " does not run: see logs/" + name + ".log in " + dir);

@@ -42,7 +42,7 @@ final class FailoverCase {
     }
   }
 
-  private void once(AshlarFileSystem files, long dir) throws IOException {
+  void once(AshlarFileSystem files, long dir) throws IOException {
     CountDownLatch warm = new CountDownLatch(settings.threads() * WARM_UP);
     CountDownLatch changed = new CountDownLatch(1);
     AtomicBoolean killed = new AtomicBoolean();

@@ -35,11 +35,14 @@ public final class Main {
   private static final String MOUNT = "mount";
   private static final String VOLUME = "volume";
 
+  private static final String SCALE = "scale";
+
   private static final String USAGE =
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
              ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
+             ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 25 GB
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
@@ -48,15 +51,15 @@ public final class Main {
       and sync). The default is all of them.
 
         --size MIB       size of the large file or the volume, default 1024
-        --files N        number of small files, default 2000
+        --files N        number of small files, default 2000; scale: the larger size, default 10000000
         --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3
-        --seconds N      volume, mount: duration of each timed workload, default 10
+        --seconds N      volume, mount: duration of each timed workload, default 10; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume and mount 6
-        --policy P       default rs-6-3; for volume and mount rs-4-2
+        --servers N      default 10; for volume and mount 6; for scale 3
+        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          directory of the cluster, default a temporary directory
         --json           one object per line
@@ -117,14 +120,15 @@ public final class Main {
         return planner(line);
       }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
+      boolean scale = cases.equals(List.of(SCALE));
       for (String c : cases) {
-        if (!CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
+        if (!scale && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
           throw new ParseException(
               "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, or one of codec and planner alone");
+                  + ", volume, mount, or one of scale, codec and planner alone");
         }
       }
       boolean fio = cases.contains(VOLUME) || cases.contains(MOUNT);
@@ -141,14 +145,14 @@ public final class Main {
               program,
               dir,
               number(line, "masters", 3),
-              number(line, "servers", fio ? 6 : 10),
-              line.getOptionValue("policy", fio ? "rs-4-2" : "rs-6-3"),
+              number(line, "servers", scale ? 3 : fio ? 6 : 10),
+              line.getOptionValue("policy", scale ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long) number(line, "size", 1024) << 20,
-              number(line, "files", 2000),
+              number(line, "files", scale ? ScaleCase.DEFAULT_FILES : 2000),
               number(line, "threads", 8),
               number(line, "repeat", 3),
-              number(line, "seconds", 10),
+              number(line, "seconds", scale ? ScaleCase.DEFAULT_IDLE_SECONDS : 10),
               number(line, "writes", 1_000_000),
               number(line, "tree", 500_000));
     } catch (ParseException e) {
@@ -176,11 +180,18 @@ public final class Main {
   }
 
   private static int run(Settings settings, List<String> cases, boolean json) throws IOException {
+    Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
+    if (cases.contains(SCALE)) {
+      try (BenchCluster cluster = BenchCluster.start(settings)) {
+        new ScaleCase(settings, cluster, out).run();
+      }
+      return 0;
+    }
     Path source = Files.createTempFile("ashlar-bench", ".source");
     Files.delete(source);
     Cases.makeSource(source, settings.bytes());
     try (BenchCluster cluster = BenchCluster.start(settings)) {
-      Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
+
       Cases all = new Cases(settings, cluster, out, source);
       all.memory();
       for (String c : cases) {

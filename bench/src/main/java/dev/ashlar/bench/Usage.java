@@ -155,6 +155,11 @@ record Usage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
     return 0;
   }
 
+  /** Resident memory without mapped files, which the kernel can drop. */
+  static double anonymousMib(long pid) throws IOException {
+    return number(Files.readAllLines(Path.of("/proc/" + pid + "/status")), "RssAnon:") / 1024.0;
+  }
+
   static double peakResidentMib(long pid) throws IOException {
     return Files.readAllLines(Path.of("/proc/" + pid + "/status")).stream()
         .filter(line -> line.startsWith("VmHWM:"))

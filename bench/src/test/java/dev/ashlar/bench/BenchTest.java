@@ -33,6 +33,12 @@ final class BenchTest {
     measure(dir, "volume", "--seconds", "1", "--writes", "1000");
   }
 
+  @Test
+  @Tag("extended")
+  void scaleCaseRuns(@TempDir Path dir) throws Exception {
+    measure(dir, "scale", "--seconds", "1");
+  }
+
   /** Servers are killed, stopped and started again, which takes a minute. */
   @Test
   @Tag("slow")

@@ -1,0 +1,185 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.ClusterStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Grows one cluster to a tenth of the files and then to all of them, and measures it at both sizes.
+ */
+@NullMarked
+final class ScaleCase {
+  static final int DEFAULT_FILES = 10_000_000;
+
+  /** Includes one compaction round. */
+  static final int DEFAULT_IDLE_SECONDS = 60;
+
+  private static final int LOOKUPS = 10_000;
+  private static final int VERIFIED_FILES = 100;
+  private static final Duration FSCK_TIMEOUT = Duration.ofHours(2);
+  private static final Duration MEMORY_POLL = Duration.ofMillis(20);
+
+  private final Settings settings;
+  private final BenchCluster cluster;
+  private final Consumer<Result> out;
+  private final SplittableRandom random = new SplittableRandom(1);
+
+  ScaleCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
+    this.settings = settings;
+    this.cluster = cluster;
+    this.out = out;
+  }
+
+  void run() throws IOException {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      ScaleTree tree = new ScaleTree(fs);
+      for (int files :
+          new TreeSet<>(List.of(Math.ceilDiv(settings.files(), 10), settings.files()))) {
+        load(tree, files);
+        size(fs.status(), files);
+        fsck(files);
+        idle(files);
+        lookups(tree);
+        failoverAndRestart(fs, files);
+        for (int i = 0; i < VERIFIED_FILES; i++) {
+          tree.verify(random.nextInt(files));
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    }
+  }
+
+  private static Result result(int files, String name) {
+    return Result.of("scale " + files + " " + name);
+  }
+
+  private static double secondsSince(long startNs) {
+    return (System.nanoTime() - startNs) / 1e9;
+  }
+
+  private void load(ScaleTree tree, int files) throws IOException {
+    int added = files - tree.files();
+    Usage before = cluster.usage();
+    long start = System.nanoTime();
+    tree.growTo(files);
+    double seconds = secondsSince(start);
+    out.accept(
+        result(files, "load")
+            .with("s", seconds)
+            .with("files/s", added / seconds)
+            .with("cluster-cpu-us/file", cluster.usage().since(before).cpuSeconds() * 1e6 / added));
+  }
+
+  private void size(ClusterStatus status, int files) throws IOException {
+    if (status.files() != files) {
+      throw new IOException("The cluster has " + status.files() + " files instead of " + files);
+    }
+    Path leader = settings.dir().resolve("masters").resolve(status.leader());
+    out.accept(
+        result(files, "size")
+            .with(
+                "chunks",
+                (double) status.groups().stream().mapToLong(ClusterStatus.Group::chunks).sum())
+            .with("store-bytes/file", bytesBelow(leader.resolve("live")) / files)
+            .with("raft-bytes/file", bytesBelow(leader.resolve("raft")) / files)
+            .with(
+                "leader-anonymous-MiB",
+                Usage.anonymousMib(cluster.process(status.leader()).pid())));
+  }
+
+  private static double bytesBelow(Path directory) throws IOException {
+    try (Stream<Path> paths = Files.walk(directory)) {
+      return (double) paths.mapToLong(path -> path.toFile().length()).sum();
+    }
+  }
+
+  /** Linearizable lookups of random files, one at a time, after a warm-up on other files. */
+  private void lookups(ScaleTree tree) throws IOException {
+    int count = Math.min(LOOKUPS, tree.files());
+    Parallel.Operation lookup = _ -> tree.lookup(random.nextInt(tree.files()));
+    Parallel.run(1, count, lookup);
+    out.accept(Parallel.run(1, count, lookup).into(result(tree.files(), "lookup")));
+  }
+
+  private void idle(int files) throws IOException, InterruptedException {
+    Usage before = cluster.usage();
+    long start = System.nanoTime();
+    Thread.sleep(Duration.ofSeconds(settings.seconds()));
+    double cpuSeconds = cluster.usage().since(before).cpuSeconds();
+    out.accept(
+        result(files, "idle").with("cluster-%-of-a-core", 100 * cpuSeconds / secondsSince(start)));
+  }
+
+  /** Runs the command as a user does; it must find the cluster clean. */
+  private void fsck(int files) throws IOException, InterruptedException {
+    Path log = settings.dir().resolve("logs/fsck.log");
+    Usage before = cluster.usage();
+    long start = System.nanoTime();
+    Process fsck =
+        new ProcessBuilder(settings.program(), "fsck", "--cluster", cluster.address())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
+    double peakMib = 0;
+    try {
+      while (!fsck.waitFor(MEMORY_POLL)) {
+        if (System.nanoTime() - start > FSCK_TIMEOUT.toNanos()) {
+          throw new IOException("fsck did not end within " + FSCK_TIMEOUT.toHours() + " hours");
+        }
+        peakMib = Math.max(peakMib, peakMib(fsck));
+      }
+    } finally {
+      fsck.destroyForcibly();
+    }
+    if (fsck.exitValue() != 0) {
+      throw new IOException("fsck failed: " + Files.readString(log));
+    }
+    out.accept(
+        result(files, "fsck")
+            .with("s", secondsSince(start))
+            .with("peak-resident-MiB", peakMib)
+            .with("cluster-cpu-s", cluster.usage().since(before).cpuSeconds()));
+  }
+
+  private static double peakMib(Process process) {
+    try {
+      return Usage.peakResidentMib(process.pid());
+    } catch (IOException _) {
+      return 0; // it has just ended
+    }
+  }
+
+  /** Kills the leader, then starts it again and waits until it takes part in the cluster. */
+  private void failoverAndRestart(AshlarFileSystem fs, int files) throws IOException {
+    List<Long> oldPids = cluster.pids();
+    if (settings.masters() > 1) {
+      new FailoverCase(
+              settings,
+              cluster,
+              r -> out.accept(new Result(result(files, r.name()).name(), r.figures())))
+          .once(fs, fs.mkdirs("/failover-" + files, 0755).inode());
+    } else {
+      cluster.kill(fs.status().leader()).join();
+    }
+    long start = System.nanoTime();
+    cluster.up();
+    double seconds = secondsSince(start);
+    List<Long> restarted = cluster.pids().stream().filter(pid -> !oldPids.contains(pid)).toList();
+    out.accept(
+        result(files, "restart")
+            .with("s", seconds)
+            .with("master-cpu-s", Usage.of(restarted, settings.dir()).cpuSeconds()));
+  }
+}

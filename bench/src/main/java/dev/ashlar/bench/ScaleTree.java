@@ -1,0 +1,91 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileBatch;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.SplittableRandom;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The files of {@link ScaleCase}: numbered, each with its own 100 bytes, one batch per directory.
+ */
+@NullMarked
+final class ScaleTree {
+  private static final int FILE_BYTES = 100;
+  private static final int PER_DIRECTORY = FileBatch.MAX_FILES;
+  private static final int LOADERS = 4;
+
+  private final AshlarFileSystem fs;
+  private final long root;
+  private long[] directories = {};
+  private int files;
+
+  ScaleTree(AshlarFileSystem fs) throws AshlarException {
+    this.fs = fs;
+    root = fs.mkdirs("/scale", 0755).inode();
+  }
+
+  int files() {
+    return files;
+  }
+
+  void growTo(int target) throws IOException {
+    int first = files / PER_DIRECTORY;
+    directories = Arrays.copyOf(directories, Math.ceilDiv(target, PER_DIRECTORY));
+    Parallel.run(LOADERS, directories.length - first, i -> fill(first + i, target));
+    files = target;
+  }
+
+  private void fill(int directory, int target) throws IOException {
+    if (directories[directory] == 0) {
+      directories[directory] = fs.mkdir(root, "dir-" + directory, 0755).inode();
+    }
+    FileBatch batch = new FileBatch(fs, directories[directory], 0644);
+    long end = Math.min(target, (directory + 1L) * PER_DIRECTORY);
+    for (int file = Math.max(files, directory * PER_DIRECTORY); file < end; file++) {
+      batch.add(name(file), content(file));
+    }
+    for (MasterReply.PackedOutcome outcome : batch.commit()) {
+      if (outcome.refusal() != null) {
+        throw new IOException(outcome.refusal().detail());
+      }
+    }
+  }
+
+  Attr lookup(int file) throws AshlarException {
+    return fs.lookup(directories[file / PER_DIRECTORY], name(file));
+  }
+
+  /** Fails unless the file reads back as it was written. */
+  void verify(int file) throws IOException {
+    ByteBuffer read = ByteBuffer.allocate(FILE_BYTES + 1);
+    FileHandle handle = fs.open(lookup(file).inode(), OpenMode.READ);
+    try {
+      fs.read(handle, 0, read);
+    } finally {
+      fs.release(handle);
+    }
+    if (!read.flip().equals(ByteBuffer.wrap(content(file)))) {
+      throw new IOException(name(file) + " does not have the content that was written");
+    }
+  }
+
+  /** All names have the same length, so that sizes are comparable. */
+  private static String name(int file) {
+    return "file" + HexFormat.of().toHexDigits(file);
+  }
+
+  private static byte[] content(int file) {
+    byte[] bytes = new byte[FILE_BYTES];
+    new SplittableRandom(file).nextBytes(bytes);
+    return bytes;
+  }
+}
