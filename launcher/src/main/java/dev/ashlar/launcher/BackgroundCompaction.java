@@ -19,6 +19,11 @@ final class BackgroundCompaction implements AutoCloseable {
   /** Small level-1 packs are left alone for this many rounds, as more may follow. */
   private static final int SETTLED_AFTER = 5;
 
+  /** A round that finds no work skips one further round for each such time that it took. */
+  private static final Duration SEARCH_PER_ROUND = Duration.ofMillis(500);
+
+  private static final int MAX_SKIPPED_ROUNDS = 60;
+
   private final MasterServer master;
   private final String address;
   private final Duration every;
@@ -68,8 +73,9 @@ final class BackgroundCompaction implements AutoCloseable {
             .withMasterDeadline(Duration.ofSeconds(10));
     try (AshlarFileSystem files = AshlarFileSystem.connect(config)) {
       Compactor compactor = new Compactor(files, every.multipliedBy(SETTLED_AFTER));
+      long skipped = 0;
       do {
-        round(compactor);
+        skipped = skipped > 0 ? skipped - 1 : round(compactor);
       } while (awaitRound() && master.leads());
     } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
       // A bug or a lack of memory must not end compaction for good.
@@ -77,14 +83,23 @@ final class BackgroundCompaction implements AutoCloseable {
     }
   }
 
-  private void round(Compactor compactor) {
+  /** Keeps an idle cluster from searching a long list of candidates again and again. */
+  static long roundsToSkip(int compacted, Duration took) {
+    return compacted > 0 ? 0 : Math.min(MAX_SKIPPED_ROUNDS, took.dividedBy(SEARCH_PER_ROUND));
+  }
+
+  /** Returns the number of rounds to skip. */
+  private long round(Compactor compactor) {
+    long start = System.nanoTime();
     try {
       int compacted = compactor.round(() -> closed.getCount() > 0 && master.leads());
       if (compacted > 0) {
         LOG.info("Compacted {} files and chunks", compacted);
       }
+      return roundsToSkip(compacted, Duration.ofNanos(System.nanoTime() - start));
     } catch (AshlarException e) {
       LOG.info("Compaction failed, will retry: {}", e.getMessage());
+      return 0;
     }
   }
 

@@ -325,9 +325,10 @@ public final class LmdbFile implements AutoCloseable {
     }
     int from = (int) number;
     int to = (int) (number + count);
-    int used = seen.nextSetBit(from);
-    if (used >= 0 && used < to) {
-      throw new Damaged("page " + used + " of " + file + " is used twice");
+    for (int page = from; page < to; page++) {
+      if (seen.get(page)) {
+        throw new Damaged("page " + page + " of " + file + " is used twice");
+      }
     }
     seen.set(from, to);
     return read(number * pageBytes, pageBytes);

@@ -58,6 +58,11 @@ public final class ExtentQueries {
   private final ClusterView view;
   private final Tokens tokens;
 
+  /** The files of a pack share one description, which takes several reads and a signature. */
+  private final Map<ChunkAt, Chunk> described = new HashMap<>();
+
+  private record ChunkAt(long chunk, long fileOffset, boolean doubtful) {}
+
   public ExtentQueries(ReadTxn txn, ClusterView view, Tokens tokens) {
     t = new Tables(txn);
     extents = new ExtentView(t);
@@ -102,7 +107,10 @@ public final class ExtentQueries {
           if (blocksLeft <= 0) {
             return extent.offset();
           }
-          chunks.add(describe(t.chunkOf(extent), extent.offset(), doubtful));
+          chunks.add(
+              described.computeIfAbsent(
+                  new ChunkAt(extent.chunk(), extent.offset(), doubtful),
+                  _ -> describe(t.chunkOf(extent), extent.offset(), doubtful)));
           blocksLeft -= chunks.getLast().place().blocks().size();
         }
         listed.add(new Extent(extent.offset(), extent.length(), position, extent.chunkOffset()));
@@ -144,7 +152,11 @@ public final class ExtentQueries {
       long group = Keys.number(key, 1);
       ChunkEntry entry = Objects.requireNonNull(t.chunkEntry(group, chunk));
       String policy = t.policyOf(group);
-      long live = extents.liveRanges(chunk).stream().mapToLong(Range::length).sum();
+      // Only clones overlap for good, so the counter of any other chunk saves reading its extents.
+      long live =
+          entry.cloned()
+              ? extents.liveRanges(chunk).stream().mapToLong(Range::length).sum()
+              : entry.referencedBytes();
       if (entry.isCandidate(live, Policies.of(policy))) {
         found.add(
             new ChunkCandidate(
@@ -156,7 +168,7 @@ public final class ExtentQueries {
                 entry.references(),
                 entry.pack() != 0));
       }
-      scanned += entry.references();
+      scanned += entry.cloned() ? entry.references() : 0;
       if (scanned >= SCANNED_REFERENCES) {
         return new ChunkCandidates(found, chunk);
       }
@@ -196,7 +208,9 @@ public final class ExtentQueries {
     List<FileContent> files = new ArrayList<>();
     int blocksLeft = Queries.SCAN_BLOCKS;
     int extentsLeft = ExtentRequest.MAX_LIMIT;
-    for (Attr file : filesFrom(m.inode(), m.limit() + 1)) {
+    Map<Long, String> directories = new HashMap<>();
+    for (InodeRow row : filesFrom(m.inode(), m.limit() + 1)) {
+      Attr file = row.attr();
       if (files.size() == m.limit() || blocksLeft <= 0 || extentsLeft <= 0) {
         return new ContentPage(files, new ScanContent(file.inode(), 0, m.limit()));
       }
@@ -204,7 +218,7 @@ public final class ExtentQueries {
       ChunkList chunks = new ChunkList(blocksLeft, false);
       long end =
           chunks.addAll(extents.page(file.inode(), file.version(), from, file.size(), extentsLeft));
-      files.add(new FileContent(file, Inodes.path(t, file.inode()), from > 0, chunks.chunks));
+      files.add(new FileContent(file, path(row, directories), from > 0, chunks.chunks));
       if (end < file.size()) {
         return new ContentPage(files, new ScanContent(file.inode(), end, m.limit()));
       }
@@ -214,15 +228,22 @@ public final class ExtentQueries {
     return new ContentPage(files, null);
   }
 
-  private List<Attr> filesFrom(long inode, int limit) {
-    List<Attr> files = new ArrayList<>();
+  private String path(InodeRow file, Map<Long, String> directories) {
+    return file.parent() == 0
+        ? Inodes.path(t, file.attr().inode())
+        : directories.computeIfAbsent(file.parent(), parent -> Inodes.path(t, parent, ""))
+            + file.name();
+  }
+
+  private List<InodeRow> filesFrom(long inode, int limit) {
+    List<InodeRow> files = new ArrayList<>();
     t.scan(
         Table.INODES.key(),
         Table.INODES.key(Math.max(0, inode)),
         (_, value) -> {
-          Attr attr = Encoding.decode(InodeRow.class, value).attr();
-          if (attr.type() == FileType.FILE) {
-            files.add(attr);
+          InodeRow row = Encoding.decode(InodeRow.class, value);
+          if (row.attr().type() == FileType.FILE) {
+            files.add(row);
           }
           return files.size() < limit;
         });

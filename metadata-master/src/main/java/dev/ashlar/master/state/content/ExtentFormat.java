@@ -125,8 +125,7 @@ final class ExtentFormat implements ContentFormat {
     return new Pack() {
       @Override
       public void add(Attr file, long offset, long length) {
-        new ExtentEditor(c, file.inode(), file.version())
-            .write(ExtentRow.of(0, length, chunk.row(), offset));
+        ExtentEditor.initPacked(c, file, ExtentRow.of(0, length, chunk.row(), offset));
       }
 
       @Override

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.extent;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.message.Attr;
 
@@ -29,6 +30,13 @@ public final class ExtentEditor {
   /** Starts the version after that of {@code file}. */
   public static ExtentEditor next(Changes c, Attr file) {
     return new ExtentEditor(c, file.inode(), file.version() + 1);
+  }
+
+  /** Gives a file that this command created its range of a pack. There is no old map to search. */
+  public static void initPacked(Changes c, Attr file, ExtentRow extent) {
+    ExtentTable table = new ExtentTable(c, file.inode());
+    table.addOnly(
+        extent.withLife(file.version(), 0), FileMap.empty(file.version()).withPacked(true));
   }
 
   /** Makes a range a hole. */

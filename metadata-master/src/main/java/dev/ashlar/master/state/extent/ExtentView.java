@@ -78,7 +78,9 @@ public final class ExtentView {
         end = collect(Table.RETIRED_EXTENTS, inode, version, from, end, limit, found);
       }
     }
-    found.addAll(unmigrated(inode, from, end, limit + 1));
+    if (found.stream().mapToLong(e -> e.clip(from, to).length()).sum() < to - from) {
+      found.addAll(unmigrated(inode, from, end, limit + 1)); // they can only lie in gaps
+    }
     found.sort(Comparator.comparingLong(ExtentRow::offset));
     long complete = found.size() > limit ? Math.min(end, found.get(limit).offset()) : end;
     return new Page(
