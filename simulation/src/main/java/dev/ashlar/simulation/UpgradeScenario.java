@@ -4,9 +4,13 @@ import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.table.DigestRow;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.util.SplittableRandom;
@@ -67,7 +71,7 @@ final class UpgradeScenario {
     scheduler.after(RETRY_NS, this::raise);
   }
 
-  /** Once the cluster has recovered, no row of level 1 may be left. */
+  /** Once the cluster has recovered, no row of level 1 may be left, and no digest wrong. */
   void requireMigrated() {
     MasterMachine leader = cluster.leader();
     if (leader != null
@@ -75,6 +79,23 @@ final class UpgradeScenario {
             leader, t -> t.level() == FeatureLevel.LATEST && Migration.remaining(t, 1) == 0)) {
       throw new Violation("The migration to extents did not finish");
     }
+    if (leader != null && !holds(leader, UpgradeScenario::digestsMatchRows)) {
+      throw new Violation("The stored digests of a placement group do not match its chunk rows");
+    }
+  }
+
+  private static boolean digestsMatchRows(Tables t) {
+    for (Tables.Found<GroupRow> found : t.all(GroupRow.class, Table.GROUPS.key())) {
+      Policy policy = Policy.parse(found.row().policy());
+      DigestRow.Sums sums = DigestRow.Sums.none(policy.width());
+      t.chunksOfGroup(found.row().id(), 0, Integer.MAX_VALUE)
+          .forEach(row -> sums.count(row, policy, 1));
+      DigestRow stored = DigestRow.read(t, found.row().id());
+      if (stored != null && stored.complete() != null && !stored.complete().matches(sums)) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private static boolean holds(MasterMachine master, Predicate<Tables> condition) {

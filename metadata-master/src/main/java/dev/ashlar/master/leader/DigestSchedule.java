@@ -17,6 +17,7 @@ final class DigestSchedule {
   /** The disk changed after it was asked, so the answer may be outdated. */
   private boolean changedSinceAsked;
 
+  private long generation;
   private long notBeforeNs;
   private long backoffNs = FIRST_BACKOFF_NS;
 
@@ -24,7 +25,13 @@ final class DigestSchedule {
     this.periodNs = periodNs;
   }
 
+  /** Changes whenever an event, such as a restart, outdates earlier comparisons. */
+  long generation() {
+    return generation;
+  }
+
   void compareSoon(long now) {
+    generation = now;
     due = true;
     changedSinceAsked = asked;
     notBeforeNs = now;

@@ -60,6 +60,7 @@ public final class Leader {
   private final ContentService content;
   private final ContentMaintenance contentMaintenance;
   private final Reports reports;
+  private final DigestAudit digestAudit;
   private final Healing healing;
   private final GroupSelector selector;
   private final LifecycleService lifecycle;
@@ -116,6 +117,7 @@ public final class Leader {
     contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
+    digestAudit = new DigestAudit(metadata);
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing =
@@ -197,6 +199,7 @@ public final class Leader {
     duty("look after leases", leases::run);
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("track drains and maintenance", () -> lifecycle.run(topology));
+    duty("audit digests", () -> digestAudit.run(topology));
     duty("heal", () -> healing.run(topology));
     duty("delete", () -> deleting.run(topology));
   }

@@ -555,6 +555,12 @@ final class Liveness implements ClusterView {
     }
   }
 
+  /** See {@link DigestSchedule#generation}. */
+  synchronized long digestGeneration(long disk) {
+    Disk d = disks.get(disk);
+    return d == null ? 0 : d.digests.generation();
+  }
+
   /** Whether the disk is this server's, as far as this leader heard. */
   synchronized boolean owns(String server, long disk) {
     Disk d = disks.get(disk);

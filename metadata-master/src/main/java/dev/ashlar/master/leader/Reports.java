@@ -6,7 +6,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.Queries.Judgement;
-import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply;
@@ -14,7 +13,6 @@ import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.BlockDigests;
 import dev.ashlar.protocol.message.MasterRequest.BlockReport;
-import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -36,9 +34,6 @@ import org.slf4j.LoggerFactory;
 public final class Reports {
   private static final Logger LOG = LoggerFactory.getLogger(Reports.class);
 
-  /** Groups whose lists are asked for at once; the others show up with the next digests. */
-  private static final int GROUPS_AT_ONCE = 200;
-
   private static final int VERIFY_AT_ONCE = 100;
   private static final int VERIFYING_MAX = 50_000;
 
@@ -48,6 +43,7 @@ public final class Reports {
   private final Strays strays;
   private final Predicate<BlockKey> mayDelete;
   private final Recount recount;
+  private final DigestComparison comparison = new DigestComparison();
   private final Set<Verifying> verifying = new HashSet<>();
 
   /** What each disk was asked for last. */
@@ -92,24 +88,10 @@ public final class Reports {
     if (!liveness.owns(d.server(), d.disk())) {
       return new MasterReply.ReportWanted(new long[0], 0);
     }
-    Map<Long, GroupDigest> reported = new HashMap<>();
-    d.groups().forEach(g -> reported.put(g.group(), g));
-    List<Long> differ = new ArrayList<>();
-    metadata.read(txn -> {
-      Topology topology = Topology.load(txn);
-      for (GroupRow g : topology.groups().values()) {
-        if (g.has(d.disk())) {
-          reported.putIfAbsent(g.id(), new GroupDigest(g.id(), 0, 0));
-        }
-      }
-      Queries queries = new Queries(txn);
-      reported.forEach((group, theirs) -> {
-        if (differ.size() < GROUPS_AT_ONCE && !queries.digest(d.disk(), group).equals(theirs)) {
-          differ.add(group);
-        }
-      });
-      return null;
-    });
+    long generation = liveness.digestGeneration(d.disk());
+    List<Long> differ =
+        metadata.read(
+            txn -> comparison.groupsToList(txn, d, generation, metadata.world().nanoTime()));
     if (differ.isEmpty()) {
       liveness.agreed(d.disk());
     } else {
@@ -171,6 +153,9 @@ public final class Reports {
           j.delete().size());
     }
     verify(r.disk(), j.absent());
+    if (r.to() == 0) {
+      comparison.listed(r.disk(), r.group());
+    }
     return new MasterReply.Verdict(j.delete());
   }
 

@@ -89,6 +89,13 @@ public sealed interface LogCommand {
   record CreateGroup(String policy, long[] disks) implements LogCommand {}
 
   /**
+   * Starts or continues the computation of a group's digests with so many chunk rows. Answered by
+   * CORRUPT if it ended and corrected the stored digests.
+   */
+  @Tag(2200)
+  record ComputeDigests(long group, int rows) implements LogCommand {}
+
+  /**
    * Starts to fill {@code disk} in place of member {@code index}; new blocks go to it. Ignored
    * unless the group is at {@code epoch}. Naming the disk that already is the replacement resumes
    * it after the member came back and went again, or changes {@code move}.

@@ -145,6 +145,9 @@ public final class MetadataState {
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);
       case LogCommand.CreateGroup m -> groups.create(m);
+      case LogCommand.ComputeDigests m -> {
+        return GroupDigests.compute(c, m);
+      }
       case LogCommand.StartReplacement m -> groups.start(m);
       case LogCommand.CancelReplacement m -> groups.cancel(m);
       case LogCommand.DropReplacement m -> groups.drop(m);

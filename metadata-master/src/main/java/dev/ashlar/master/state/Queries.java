@@ -510,10 +510,11 @@ public final class Queries {
 
   /**
    * What the sealed blocks of this group on this disk should add up to. Reads every chunk of the
-   * group.
+   * group only if it has no stored digests yet.
    */
   public GroupDigest digest(long disk, long group) {
-    return new Reports(t).digest(disk, group);
+    GroupDigest stored = GroupDigests.stored(t, disk, group);
+    return stored != null ? stored : new Reports(t).digest(disk, group);
   }
 
   /**

@@ -36,6 +36,7 @@ import dev.ashlar.protocol.message.FileType;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -57,6 +58,7 @@ final class Invariants {
     Invariants i = new Invariants(txn);
     i.names();
     i.chunks();
+    i.digests();
     i.leases();
     i.packs();
     ExtentInvariants.check(i.t);
@@ -196,6 +198,20 @@ final class Invariants {
         + Arrays.toString(c.stored())
         + Arrays.toString(c.missing())
         + Arrays.toString(c.replaced());
+  }
+
+  private void digests() {
+    for (Found<GroupRow> f : t.all(GroupRow.class, Table.GROUPS.key())) {
+      GroupRow group = f.row();
+      for (long[] disks : List.of(group.members(), group.replacements())) {
+        for (long disk : disks) {
+          var stored = disk == 0 ? null : GroupDigests.stored(t, disk, group.id());
+          if (stored != null) {
+            assertEquals(new Reports(t).digest(disk, group.id()), stored, "digest of disk " + disk);
+          }
+        }
+      }
+    }
   }
 
   private void leases() {

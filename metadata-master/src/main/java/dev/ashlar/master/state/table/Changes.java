@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,7 +73,15 @@ public final class Changes extends Tables {
       byte[] key = Table.INODES.key(inode);
       row.ifPresentOrElse(r -> txn.put(key, Encoding.encode(r)), () -> txn.delete(key));
     });
-    counts.forEach((group, c) -> txn.put(Table.GROUP_COUNTS.key(group), Encoding.encode(c.row())));
+    counts.forEach(this::flushCounts);
+  }
+
+  private void flushCounts(long group, Counts changed) {
+    txn.put(Table.GROUP_COUNTS.key(group), Encoding.encode(changed.row()));
+    DigestRow digests = changed.digests();
+    if (digests != null) {
+      txn.put(Table.GROUP_DIGESTS.key(group), Encoding.encode(digests));
+    }
   }
 
   /** Deletes a chunk that the command left without references; else stores and indexes it. */
@@ -285,7 +294,15 @@ public final class Changes extends Tables {
         group.id(),
         id -> {
           GroupCounts row = super.counts(id);
-          return new Counts(row == null ? Counts.none(group.members().length) : row);
+          if (row != null) {
+            return new Counts(row, DigestRow.read(this, id));
+          }
+          int width = group.members().length;
+          return new Counts(
+              Counts.none(width),
+              level < FeatureLevel.JOURNAL
+                  ? null
+                  : DigestRow.computed(DigestRow.Sums.none(width), nowNs));
         });
   }
 

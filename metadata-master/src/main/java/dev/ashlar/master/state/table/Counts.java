@@ -3,16 +3,23 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.protocol.Policy;
+import org.jspecify.annotations.Nullable;
 
-/** {@link GroupCounts} while they change. */
+/** {@link GroupCounts} and the {@link DigestRow} of a group while they change. */
 public final class Counts {
   private long chunks;
   private long bytes;
   private final long[] stored;
   private final long[] missing;
   private final long[] replaced;
+  private final @Nullable DigestRow digests;
 
   public Counts(GroupCounts from) {
+    this(from, null);
+  }
+
+  Counts(GroupCounts from, @Nullable DigestRow digests) {
+    this.digests = digests;
     chunks = from.chunks();
     bytes = from.bytes();
     stored = from.stored().clone();
@@ -26,6 +33,9 @@ public final class Counts {
 
   /** Adds a chunk ({@code sign} 1) or takes it away (-1). */
   public void count(ChunkRow row, Policy policy, int sign) {
+    if (digests != null) {
+      digests.count(row, policy, sign);
+    }
     chunks += sign;
     bytes += sign * row.storedLength();
     long mask = Chunks.stored(row, policy);
@@ -39,12 +49,22 @@ public final class Counts {
   /** A replacement of this block ended with everything on the member. */
   public void settled(int index) {
     missing[index] = 0;
-    replaced[index] = 0;
+    if (digests != null) {
+      digests.clear(DigestRow.Sums::missing, index);
+    }
+    dropped(index);
   }
 
   /** A replacement of this block was given up. */
   public void dropped(int index) {
     replaced[index] = 0;
+    if (digests != null) {
+      digests.clear(DigestRow.Sums::replaced, index);
+    }
+  }
+
+  @Nullable DigestRow digests() {
+    return digests;
   }
 
   public GroupCounts row() {

@@ -30,6 +30,8 @@ public final class Keys {
     CHUNK_INDEX(9),
     GROUPS(10),
     GROUP_COUNTS(11),
+    /** (group), to its {@link DigestRow}. */
+    GROUP_DIGESTS(110),
     DISKS(12),
     /** (hash of server and path). */
     DISK_SITES(75),
