@@ -10,7 +10,8 @@ package dev.ashlar.protocol;
  * @param group placement group of the chunk
  * @param expiresMs wall clock of the signing master, ms since 1970, after which it is worth nothing
  * @param keyId which of the cluster's signing keys made {@code mac}
- * @param mac HMAC-SHA256 over the rest
+ * @param mac HMAC-SHA256 over the rest; with {@link #READ_RANGES} the grant follows it and is
+ *     signed too
  */
 public record BlockToken(
     long chunk,
@@ -26,6 +27,9 @@ public record BlockToken(
 
   /** Allows a write that is meant to free space to use the last free bytes of a disk. */
   public static final int USE_RESERVE = 4;
+
+  /** Allows reading the bytes of a {@link dev.ashlar.protocol.access.RangeGrant}. */
+  public static final int READ_RANGES = 1 << 16;
 
   /** Chunk id in a token that is good for every chunk (rebuild between servers, fsck). */
   public static final long ANY_CHUNK = -1;

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.MasterReply;
@@ -153,6 +154,10 @@ public final class Leader {
 
   public ContentService content() {
     return content;
+  }
+
+  public RestrictedContent contentFor(Caller caller) {
+    return new RestrictedContent(metadata, this, signing, caller);
   }
 
   public Leases leases() {

@@ -53,7 +53,7 @@ public final class Metadata {
     topology = new Dated(read(Topology::load), world.nanoTime());
   }
 
-  World world() {
+  public World world() {
     return world;
   }
 

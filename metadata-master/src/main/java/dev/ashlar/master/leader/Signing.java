@@ -3,11 +3,18 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
+import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.TokenSigner;
+import dev.ashlar.protocol.access.RangeGrant;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.MasterReply.TokenKey;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +81,45 @@ final class Signing {
         return shared.sign(chunk, version, rights, epoch, group, end);
       }
     };
+  }
+
+  /** Limits a chunk, which was described with {@link #tokens}, to some of its bytes. */
+  ExtentReply.Chunk narrow(ExtentReply.Chunk chunk, List<Range> ranges) {
+    ChunkPlace p = chunk.place();
+    List<Range> merged = RangeGrant.merge(ranges);
+    // An ordinary token also opens earlier versions, which may hold truncated bytes.
+    if (p.version() == 1 && merged.equals(List.of(new Range(0, p.storedLength())))) {
+      return chunk;
+    }
+    TokenSigner shared;
+    synchronized (this) {
+      shared = Objects.requireNonNull(signer);
+    }
+    BlockToken token;
+    synchronized (shared) {
+      int[] roots = new int[p.roots().length];
+      Arrays.setAll(
+          roots, i -> shared.blind(new BlockKey(p.chunk(), p.version(), i), p.roots()[i]));
+      token =
+          shared.narrow(
+              p.token(),
+              new RangeGrant(chunk.policy(), p.storedLength(), merged, p.blocks(), roots));
+    }
+    return new ExtentReply.Chunk(
+        chunk.policy(),
+        new ChunkPlace(
+            p.index(),
+            p.chunk(),
+            p.version(),
+            p.base(),
+            p.storedLength(),
+            p.validLength(),
+            p.group(),
+            p.groupEpoch(),
+            p.blocks(),
+            new int[0],
+            token),
+        chunk.shared());
   }
 
   synchronized List<TokenKey> keys() {

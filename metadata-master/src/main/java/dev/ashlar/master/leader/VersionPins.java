@@ -1,7 +1,10 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.protocol.access.Caller;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +26,9 @@ public final class VersionPins {
     long untilNs;
     long keepsDeletionsFromNs = Long.MAX_VALUE;
     @Nullable Hold pack;
+
+    /** The restricted callers that opened this version. */
+    Set<Caller> readers = Set.of();
   }
 
   public VersionPins(long termNs, LongSupplier clock) {
@@ -65,6 +71,25 @@ public final class VersionPins {
     }
   }
 
+  /** Creates or renews a pin, and remembers that this caller has the version open. */
+  synchronized void pinFor(Caller reader, long inode, long version) {
+    Hold hold = renewed(inode, version);
+    if (hold.readers.isEmpty()) {
+      hold.readers = new HashSet<>();
+    }
+    hold.readers.add(reader);
+  }
+
+  synchronized boolean isPinnedBy(Caller reader, long inode, long version) {
+    Hold hold = holds.getOrDefault(inode, Map.of()).get(version);
+    return hold != null && hold.readers.contains(reader);
+  }
+
+  /** Whether readers have had the time to tell a new leader of their pins. */
+  synchronized boolean isComplete() {
+    return clock.getAsLong() - completeAtNs >= 0;
+  }
+
   private Hold renewed(long inode, long version) {
     Hold hold =
         holds
@@ -83,7 +108,7 @@ public final class VersionPins {
 
   /** The pinned versions of a file, or null while they are not all known. */
   synchronized long @Nullable [] versions(long inode) {
-    if (clock.getAsLong() - completeAtNs < 0 || opening.containsKey(inode)) {
+    if (!isComplete() || opening.containsKey(inode)) {
       return null;
     }
     return holds.getOrDefault(inode, Map.of()).keySet().stream().mapToLong(v -> v).toArray();

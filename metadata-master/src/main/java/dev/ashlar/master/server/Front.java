@@ -8,10 +8,14 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -25,10 +29,12 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -57,6 +63,7 @@ final class Front implements RpcHandler {
   private final MasterConfig config;
   private final Pools pools;
   private volatile ConsoleLinks console = (_, _) -> "";
+  private final Authorizer authorizer = new Authorizer();
   private final Introductions introductions;
   private final Supplier<@Nullable Node> nodes;
 
@@ -77,6 +84,17 @@ final class Front implements RpcHandler {
   @Override
   public void handle(RpcRequest r) {
     r.payload().release();
+    try {
+      Authorizer.checkRole(r);
+      dispatch(r);
+    } catch (AshlarException e) {
+      fail(r, e, nodes.get());
+    } catch (Refusal refusal) {
+      fail(r, refusal.exception(), nodes.get());
+    }
+  }
+
+  private void dispatch(RpcRequest r) throws AshlarException {
     if (!(r.message() instanceof MasterRequest request)) {
       r.fail(
           ErrorCode.INVALID, "A master does not answer " + r.message().getClass().getSimpleName());
@@ -92,7 +110,7 @@ final class Front implements RpcHandler {
     }
   }
 
-  private void route(RpcRequest r, MasterRequest request, Node node) {
+  private void route(RpcRequest r, MasterRequest request, Node node) throws AshlarException {
     if (request instanceof MasterRequest.GetStatus) {
       pooled(r, () -> new MasterReply.StatusReply(node.status().of(node.leadership().leader())));
       return;
@@ -106,7 +124,8 @@ final class Front implements RpcHandler {
       return;
     }
     if (request instanceof StaleRequest stale) {
-      pooled(r, () -> node.metadata().read(txn -> staleQuery(stale, txn)));
+      pooled(
+          r, () -> node.metadata().read(txn -> staleQuery(stale, txn, Authorizer.restricted(r))));
       return;
     }
     Leader leader = node.leadership().leader();
@@ -114,8 +133,16 @@ final class Front implements RpcHandler {
       notLeader(r, node);
       return;
     }
+    Authorizer.checkSession(r, request, node.metadata());
     switch (request) {
       case MasterRequest.Submit s -> submit(r, s, node, leader);
+      case SecurityRequest s ->
+          current(
+              r,
+              node,
+              () ->
+                  new RevocationService(node.metadata(), config.credentials())
+                      .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
@@ -130,15 +157,39 @@ final class Front implements RpcHandler {
                 return new MasterReply.Done();
               });
       case MasterRequest.KeepAlive k -> {
-        leader.leases().heard(k.client(), k.epochs(), k.pins(), k.agesMs());
+        leader
+            .leases()
+            .heard(
+                k.client(),
+                Authorizer.renewable(r, k.client(), k.epochs(), node.metadata()),
+                k.pins(),
+                k.agesMs());
         current(r, node, () -> answer(request, node, leader));
       }
-      case ExtentRequest.Renew m -> {
-        leader.content().heard(m);
-        current(r, node, () -> answer(request, node, leader));
-      }
-      default -> current(r, node, () -> answer(request, node, leader));
+      case ExtentRequest.Renew m -> renew(r, m, node, leader);
+      default -> current(r, node, () -> permittedAnswer(r, request, node, leader));
     }
+  }
+
+  private Message permittedAnswer(RpcRequest r, MasterRequest request, Node node, Leader leader)
+      throws AshlarException {
+    Caller restricted = Authorizer.restricted(r);
+    return restricted == null || RestrictedQueries.isPublic(request)
+        ? answer(request, node, leader)
+        : new RestrictedQueries(node.metadata(), restricted).answer(request, leader);
+  }
+
+  private void renew(RpcRequest r, ExtentRequest.Renew m, Node node, Leader leader) {
+    Caller restricted = Authorizer.restricted(r);
+    List<ExtentRequest.Pin> pins =
+        restricted == null
+            ? m.pins()
+            : node.metadata()
+                .read(txn -> leader.contentFor(restricted).renew(new Tables(txn), m.pins()));
+    long[] epochs = Authorizer.renewable(r, m.client(), m.epochs(), node.metadata());
+    leader.content().heard(new ExtentRequest.Renew(m.client(), epochs, pins));
+    current(
+        r, node, () -> answer(new ExtentRequest.Renew(m.client(), m.epochs(), pins), node, leader));
   }
 
   /** Answers once reads are current. */
@@ -171,7 +222,7 @@ final class Front implements RpcHandler {
                   .answer(poll)
                   .whenComplete((reply, failure) -> {
                     if (failure == null) {
-                      r.reply(reply);
+                      finish(r, () -> Authorizer.filter(r, poll, reply, node.metadata()), node);
                     } else {
                       fail(r, Metadata.explain(failure), node);
                     }
@@ -309,12 +360,15 @@ final class Front implements RpcHandler {
     };
   }
 
-  private static MasterReply staleQuery(StaleRequest request, ReadTxn txn) throws AshlarException {
+  private static MasterReply staleQuery(
+      StaleRequest request, ReadTxn txn, @Nullable Caller restricted) throws AshlarException {
     Queries q = new Queries(txn);
     if (!q.exists(Attr.ROOT)) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "This master has no metadata yet");
     }
-    return nameQuery(request.query(), q);
+    return restricted == null
+        ? nameQuery(request.query(), q)
+        : new QueryGuard(txn, restricted).answer(request.query());
   }
 
   /** The queries that may be stale. */
@@ -337,7 +391,8 @@ final class Front implements RpcHandler {
       r.fail(ErrorCode.PERMISSION, readOnly);
       return;
     }
-    switch (s.command()) {
+    Command command = Authorizer.prepare(r, s, node.metadata(), leader);
+    switch (command) {
       case Command.CommitPack p when !p.next() -> propose(r, s, p, node, leader);
       case ExtentCommand.CommitExtents c when c.next().count() == 0 ->
           propose(r, s, c, node, leader);
@@ -352,12 +407,12 @@ final class Front implements RpcHandler {
               r,
               () -> {
                 try {
-                  propose(r, s, leader.fill(s.command()), node, leader);
+                  propose(r, s, leader.fill(command), node, leader);
                 } catch (AshlarException e) {
                   fail(r, e, node);
                 }
               });
-      default -> propose(r, s, s.command(), node, leader);
+      default -> propose(r, s, command, node, leader);
     }
   }
 
@@ -367,9 +422,13 @@ final class Front implements RpcHandler {
     var _ =
         metadata
             .propose(
-                new LogCommand.ClientCommand(
-                    s.client(), s.seq(), s.ackedBelow(), filled, metadata.noSpace(filled)))
+                Authorizer.attribute(
+                    r,
+                    new LogCommand.ClientCommand(
+                        s.client(), s.seq(), s.ackedBelow(), filled, metadata.noSpace(filled)),
+                    metadata))
             .whenComplete((reply, failure) -> {
+              authorizer.logDenials(r, reply);
               if (failure != null) {
                 fail(r, undecided(Metadata.explain(failure)), node);
               } else if (reply instanceof ErrorReply e) {
@@ -423,9 +482,14 @@ final class Front implements RpcHandler {
 
   private void finish(RpcRequest r, Work work, @Nullable Node node) {
     Message reply;
+    authorizer.logAction(r, "started");
     try {
       reply = work.run();
+    } catch (Refusal refusal) {
+      fail(r, refusal.exception(), node);
+      return;
     } catch (AshlarException e) {
+      authorizer.logAction(r, "failed: " + e.code() + " " + e.getMessage());
       fail(r, e, node);
       return;
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
@@ -437,13 +501,15 @@ final class Front implements RpcHandler {
       r.fail(ErrorCode.INTERNAL, "The master met a bug: " + e);
       return;
     }
-    r.reply(reply);
+    authorizer.logAction(r, "succeeded");
+    r.reply(Authorizer.restricted(r) == null ? reply : RestrictedQueries.redact(reply));
   }
 
   private void fail(RpcRequest r, AshlarException e, @Nullable Node node) {
     if (e.code() == ErrorCode.NOT_LEADER && node != null) {
       notLeader(r, node);
     } else {
+      authorizer.logDenials(r, new ErrorReply(e.code(), e.getMessage()));
       r.fail(e.code(), String.valueOf(e.getMessage()));
     }
   }

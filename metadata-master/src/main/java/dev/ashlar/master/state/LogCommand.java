@@ -160,6 +160,9 @@ public sealed interface LogCommand {
   @Tag(16)
   record AddTokenKey(int id, byte[] secret) implements LogCommand {}
 
+  /** Commands that involve identities. */
+  sealed interface Access extends LogCommand permits AccessCommand {}
+
   /** Policy of files whose directories name none. */
   @Tag(17)
   record SetPolicy(String policy) implements LogCommand {}

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Contents;
@@ -41,9 +42,11 @@ public final class MetadataState {
    *     transaction must not be committed
    */
   public Message apply(WriteTxn txn, LogCommand command, long timeNs) {
-    return command instanceof ClientCommand c
-        ? Sessions.apply(txn, c, timeNs)
-        : decide(txn, timeNs, changes -> own(changes, command));
+    return switch (command) {
+      case ClientCommand c -> Sessions.apply(txn, c, null, timeNs);
+      case AccessCommand.Authenticated a -> Sessions.apply(txn, a.command(), a.caller(), timeNs);
+      default -> decide(txn, timeNs, changes -> own(changes, command));
+    };
   }
 
   /** What a command does with its changes. */
@@ -122,7 +125,7 @@ public final class MetadataState {
     ClusterCommands cluster = new ClusterCommands(c);
     GroupCommands groups = new GroupCommands(c);
     switch (command) {
-      case ClientCommand _ ->
+      case ClientCommand _, AccessCommand.Authenticated _ ->
           throw new IllegalArgumentException("A client's command is not one of the leader's own");
       case LogCommand.InitCluster m -> cluster.init(m);
       case ContentLogCommand.InitAtLevel m -> cluster.init(m);
@@ -141,6 +144,9 @@ public final class MetadataState {
         c.put(m.site().key(), m.site());
       }
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
+      case AccessCommand.Revoke m -> {
+        return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());
+      }
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);

@@ -1,6 +1,8 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.access.CommandGuard;
+import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.content.Contents;
 import dev.ashlar.master.state.content.Leases;
 import dev.ashlar.master.state.posix.ClientLeases;
@@ -13,6 +15,7 @@ import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
@@ -32,8 +35,13 @@ final class Sessions {
 
   private Sessions() {}
 
-  static Message apply(WriteTxn txn, ClientCommand c, long timeNs) {
+  /** The caller is null in a cluster without credentials. */
+  static Message apply(WriteTxn txn, ClientCommand c, @Nullable Caller caller, long timeNs) {
     Tables tables = new Tables(txn);
+    ErrorReply foreign = caller == null ? null : SessionOwners.refusal(tables, caller, c.client());
+    if (foreign != null) {
+      return foreign;
+    }
     SessionRow session = tables.session(c.client());
     boolean opening = c.command() instanceof Command.OpenSession;
     if (session == null && !opening) {
@@ -54,13 +62,24 @@ final class Sessions {
         timeNs,
         changes ->
             c.noSpace().isEmpty()
-                ? MetadataState.client(changes, c.client(), c.command())
+                ? execute(changes, c, caller)
                 : new ErrorReply(ErrorCode.NO_SPACE, c.noSpace()),
         (changes, reply) -> {
           if (!(reply instanceof ErrorReply e && e.code() == ErrorCode.RETRY)) {
             remember(changes, c, session, reply);
+            if (session == null && caller != null) {
+              changes.put(Table.SESSION_OWNERS.key(c.client()), caller);
+            }
           }
         });
+  }
+
+  private static Message execute(Changes changes, ClientCommand c, @Nullable Caller caller) {
+    changes.caller(caller);
+    return caller == null || !caller.isRestricted()
+        ? MetadataState.client(changes, c.client(), c.command())
+        : new CommandGuard(changes, caller, c.client())
+            .apply(c.command(), permitted -> MetadataState.client(changes, c.client(), permitted));
   }
 
   private static Message withoutSession(WriteTxn txn, ClientCommand c, long timeNs) {
@@ -149,6 +168,7 @@ final class Sessions {
       closeLeases(c, epochs);
       c.keys(Table.REPLIES.key(client), Integer.MAX_VALUE).forEach(c::delete);
       c.delete(Table.SESSIONS.key(client));
+      c.delete(Table.SESSION_OWNERS.key(client));
     }
   }
 }

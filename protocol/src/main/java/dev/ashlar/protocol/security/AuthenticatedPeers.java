@@ -6,6 +6,7 @@ import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** Applies revocation and expiry to new and to open connections. Thread-safe. */
 public final class AuthenticatedPeers {
   private final InstantSource clock;
+  private final Map<String, Long> revocations = new ConcurrentHashMap<>();
   private final Set<Watch> watches = ConcurrentHashMap.newKeySet();
   private volatile Predicate<PeerIdentity> revoked = _ -> false;
 
@@ -51,8 +53,18 @@ public final class AuthenticatedPeers {
     recheck();
   }
 
+  /**
+   * Adds revocations, by name and latest issue time in ms, and applies them to open connections.
+   */
+  public void revoke(Map<String, Long> issuedUntilMs) {
+    issuedUntilMs.forEach((name, time) -> revocations.merge(name, time, Math::max));
+    recheck();
+  }
+
   public boolean isRevoked(PeerIdentity peer) {
-    return revoked.test(peer);
+    Long issuedUntilMs = revocations.get(peer.name());
+    return revoked.test(peer)
+        || (issuedUntilMs != null && peer.issued().toEpochMilli() <= issuedUntilMs);
   }
 
   /**

@@ -71,6 +71,7 @@ public final class Reclamation {
       }
       if (budget > 0) {
         c.removeFileMap(inode);
+        c.delete(Table.TOMBSTONES.key(inode));
       }
     }
   }

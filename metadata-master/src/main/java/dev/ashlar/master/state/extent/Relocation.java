@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.extent;
 
+import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -22,6 +23,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 
 /**
@@ -31,6 +33,7 @@ import java.util.stream.Collectors;
 public final class Relocation {
   private final Changes c;
   private final Map<Integer, ChunkRow> targets;
+  private final LongPredicate permitted;
   private long movedBytes;
 
   private record Source(long group, long chunk, long version) {}
@@ -38,6 +41,7 @@ public final class Relocation {
   private Relocation(Changes c, Map<Integer, ChunkRow> targets) {
     this.c = c;
     this.targets = targets;
+    permitted = Permissions.relocatable(c);
   }
 
   /**
@@ -95,7 +99,7 @@ public final class Relocation {
         if (move.chunkOffset() >= range.offset() + range.length()) {
           break;
         }
-        if (appliesTo(inode, move)) {
+        if (appliesTo(inode, move) && permitted.test(inode)) {
           overlapping.add(move);
         }
       }

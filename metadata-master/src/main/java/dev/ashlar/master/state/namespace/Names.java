@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.namespace;
 
+import dev.ashlar.master.state.access.Tombstones;
 import dev.ashlar.master.state.content.Contents;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
@@ -74,6 +75,7 @@ public final class Names {
     int links = row.attr().links() - 1;
     if (links == 0) {
       c.countNames(-1, 0);
+      Tombstones.record(c, row);
       if (Holds.isHeld(c, entry.inode())) {
         new Holds(c).keepUnlinked(row);
       } else {

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.function.BiConsumer;
 
 /** Walks one absolute path as POSIX does, over "." and ".." and symbolic links. */
 public final class PathWalk {
@@ -24,6 +25,7 @@ public final class PathWalk {
   private final Tables t;
   private final String path;
   private final boolean followLast;
+  private final BiConsumer<InodeRow, String> beforeLookup;
   private final Deque<String> rest = new ArrayDeque<>();
   private InodeRow here;
   private long parent;
@@ -31,6 +33,15 @@ public final class PathWalk {
   private int links;
 
   public PathWalk(Tables t, String path, boolean followLast) {
+    this(t, path, followLast, (_, _) -> {});
+  }
+
+  /**
+   * Calls {@code beforeLookup}, which may refuse, with each directory and the name sought in it.
+   */
+  public PathWalk(
+      Tables t, String path, boolean followLast, BiConsumer<InodeRow, String> beforeLookup) {
+    this.beforeLookup = beforeLookup;
     this.t = t;
     this.path = path;
     this.followLast = followLast;
@@ -90,6 +101,7 @@ public final class PathWalk {
 
   private void down(String part) {
     Inodes.validName(part);
+    beforeLookup.accept(here, part);
     EntryRow entry = t.entry(here.attr().inode(), part);
     if (entry == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, path + ": no such file or directory");

@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,6 +45,7 @@ public final class Changes extends Tables {
   private ClusterRow cluster;
   private int level;
   private boolean accepted;
+  private @Nullable Caller caller;
   private int spillAt = MAX_HELD_CHUNKS;
 
   private record Undo(byte[] key, byte @Nullable [] value) {}
@@ -60,6 +62,15 @@ public final class Changes extends Tables {
   /** The command's time: never before that of an earlier command. */
   public long nowNs() {
     return nowNs;
+  }
+
+  /** The sender of the command; null for the leader's own, and without credentials. */
+  public @Nullable Caller caller() {
+    return caller;
+  }
+
+  public void caller(@Nullable Caller sender) {
+    caller = sender;
   }
 
   public void flush() {

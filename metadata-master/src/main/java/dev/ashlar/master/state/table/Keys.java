@@ -44,6 +44,13 @@ public final class Keys {
     REPLIES(18),
     DELETIONS(19),
     TOKEN_KEYS(20),
+    /** (client) of sessions that were opened with credentials, to their owner. */
+    SESSION_OWNERS(100),
+    /** (name) of revoked identities. */
+    REVOCATIONS(101),
+    REVOCATION_HEAD(102),
+    /** (inode) of deleted files with extents, to their last location and mode. */
+    TOMBSTONES(103),
     MASTERS(21),
     /** (leader id), to the last checkpoint of that leader. */
     CHECKPOINTS(80),

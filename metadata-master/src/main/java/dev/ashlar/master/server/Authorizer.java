@@ -1,0 +1,156 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.access.SessionOwners;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.Privilege;
+import dev.ashlar.protocol.access.RoleTable;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.PeerIdentity;
+import org.jspecify.annotations.Nullable;
+
+/** The checks and audit records around a master's requests. Those without an identity pass. */
+final class Authorizer {
+  private final AuditLog audit = new AuditLog(RealWorld.INSTANCE::nanoTime);
+
+  /** The sender of a request if it has a uid, path or volume; otherwise null. */
+  static @Nullable Caller restricted(RpcRequest r) {
+    PeerIdentity peer = r.identity();
+    Caller caller = peer == null ? null : Caller.of(peer);
+    return caller != null && caller.isRestricted() ? caller : null;
+  }
+
+  /** Checks the role, before anything else looks at the request. */
+  static void checkRole(RpcRequest r) throws AshlarException {
+    PeerIdentity peer = r.identity();
+    if (peer != null) {
+      RoleTable.check(peer, r.message());
+    }
+  }
+
+  /** On the leader: checks the feature level and the session that a query names. */
+  static void checkSession(RpcRequest r, MasterRequest request, Metadata metadata)
+      throws AshlarException {
+    PeerIdentity peer = r.identity();
+    if (peer == null || RestrictedQueries.isPublic(request)) {
+      return;
+    }
+    Caller caller = Caller.of(peer);
+    int level =
+        metadata.read(txn -> {
+          Tables t = new Tables(txn);
+          SessionOwners.check(t, caller, request);
+          return t.level();
+        });
+    if ((caller.isRestricted() || peer.readOnly()) && level < FeatureLevel.JOURNAL) {
+      // Not UNSUPPORTED_VERSION, which makes clients try the requests of older masters.
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          FeatureLevel.tooLow(level, FeatureLevel.JOURNAL, "A credential with limits"));
+    }
+  }
+
+  /** The leases among {@code epochs} that this request may extend. */
+  static long[] renewable(RpcRequest r, long client, long[] epochs, Metadata metadata) {
+    return r.identity() == null
+        ? epochs
+        : metadata.read(txn -> SessionOwners.heldBy(new Tables(txn), client, epochs));
+  }
+
+  /** Applies the rules that precede placement or depend on the leader's pins. */
+  static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
+    Caller caller = restricted(r);
+    if (caller == null) {
+      return s.command();
+    }
+    return switch (s.command()) {
+      // A token to extend a chunk would also read and replace its bytes, which a clone may share.
+      case Command.Allocate m ->
+          new Command.Allocate(
+              m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups());
+      // Placement runs before the state machine, and its errors would name a hidden file.
+      case Command.Stage m when m.policyParent() != 0 ->
+          metadata.read(txn -> {
+            InodeRow parent = new Tables(txn).inode(m.policyParent());
+            if (parent != null && !parent.attr().isDirectory()) {
+              throw new Refusal(
+                  ErrorCode.NOT_DIRECTORY, "inode " + m.policyParent() + ": not a directory");
+            }
+            return m;
+          });
+      case ExtentCommand.CloneRange m when m.sourceVersion() != ExtentCommand.LATEST ->
+          metadata.read(txn -> {
+            Tables t = new Tables(txn);
+            boolean decided = t.bytes(Table.REPLIES.key(s.client(), s.seq())) != null;
+            if (!decided) {
+              leader.contentFor(caller).requireVersion(t, m.source(), m.sourceVersion());
+            }
+            return m;
+          });
+      default -> s.command();
+    };
+  }
+
+  /** Limits the answer to a long poll to the files that the sender may see. */
+  static MasterReply filter(RpcRequest r, PosixRequest poll, MasterReply reply, Metadata metadata) {
+    Caller caller = restricted(r);
+    return caller == null
+        ? reply
+        : metadata.read(txn -> new QueryGuard(txn, caller).filter(poll, reply));
+  }
+
+  /** Adds the sender to a command, so that the state machine can check it. */
+  static LogCommand attribute(RpcRequest r, LogCommand.ClientCommand command, Metadata metadata) {
+    PeerIdentity peer = r.identity();
+    return peer == null || (restricted(r) == null && metadata.level() < FeatureLevel.JOURNAL)
+        ? command
+        : new AccessCommand.Authenticated(Caller.of(peer), command);
+  }
+
+  /** Logs a step of an administrative request; ignores other requests. */
+  void logAction(RpcRequest r, String step) {
+    PeerIdentity peer = r.identity();
+    if (peer == null) {
+      return;
+    }
+    boolean audited =
+        switch (r.message()) {
+          case RecoveryRequest.ReadBackup m -> m.page() == 0;
+          case MasterRequest.GetToken _ -> true;
+          default -> RoleTable.required(r.message()) == Privilege.ADMIN;
+        };
+    if (audited) {
+      audit.action(peer, r.peer(), r.message() + " " + step);
+    }
+  }
+
+  /** Logs the denials in a reply. */
+  void logDenials(RpcRequest r, @Nullable Message reply) {
+    if (reply instanceof ErrorReply e && e.code() == ErrorCode.PERMISSION) {
+      audit.denial(r, e.detail());
+    } else if (reply instanceof MasterReply.Packed packed && r.identity() != null) {
+      packed.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
+    }
+  }
+}

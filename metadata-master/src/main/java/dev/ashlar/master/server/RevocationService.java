@@ -1,0 +1,62 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.access.RevocationTable;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Answers {@link SecurityRequest}s on the leader. */
+record RevocationService(Metadata metadata, @Nullable Credentials credentials) {
+  /** A revocation cannot be undone, so a caller's wrong clock must not block a name for long. */
+  private static final long MAX_CLOCK_LEAD_MS = TimeUnit.HOURS.toMillis(1);
+
+  Message answer(SecurityRequest request, @Nullable PeerIdentity peer) throws AshlarException {
+    return switch (request) {
+      case SecurityRequest.GetRevocations m ->
+          metadata.read(txn -> RevocationTable.list(new Tables(txn), m.knownDigest()));
+      case SecurityRequest.Revoke m -> revoke(m, peer);
+    };
+  }
+
+  private Message revoke(SecurityRequest.Revoke m, @Nullable PeerIdentity peer)
+      throws AshlarException {
+    if (credentials == null || peer == null) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "This cluster runs without credentials, so there is nothing to revoke");
+    }
+    try {
+      PeerIdentity.checkName(m.name());
+    } catch (IllegalArgumentException e) {
+      throw new AshlarException(ErrorCode.INVALID, String.valueOf(e.getMessage()), e);
+    }
+    if (m.name().equals(peer.name())) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "'"
+              + m.name()
+              + "' cannot revoke itself: issue admin credentials under another name and use those");
+    }
+    if (m.name().equals(credentials.identity().name())) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "The leading master uses the credentials '"
+              + m.name()
+              + "': first run 'ashlar masters transfer', or give it credentials under another name");
+    }
+    long now = metadata.world().wallMs();
+    long issuedUntilMs = Math.clamp(m.clockMs(), now, now + MAX_CLOCK_LEAD_MS);
+    Message reply = metadata.decide(new AccessCommand.Revoke(m.name(), issuedUntilMs));
+    credentials.peers().revoke(Map.of(m.name(), issuedUntilMs));
+    return reply;
+  }
+}

@@ -1,0 +1,15 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Tag;
+
+/** The log commands of a cluster with credentials. */
+public sealed interface AccessCommand extends LogCommand.Access {
+  /** A client's command with its sender, whose role the leader has checked. */
+  @Tag(2000)
+  record Authenticated(Caller caller, LogCommand.ClientCommand command) implements AccessCommand {}
+
+  /** Revokes the certificates that were issued for a name until a time. */
+  @Tag(2001)
+  record Revoke(String name, long issuedUntilMs) implements AccessCommand {}
+}

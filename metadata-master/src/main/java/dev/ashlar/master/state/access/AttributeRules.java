@@ -1,0 +1,90 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command.SetAttr;
+import java.time.Duration;
+
+/** The permissions for changing attributes and extended attributes, as on Linux. */
+record AttributeRules(Changes c, Caller caller, Permissions permissions) {
+  /** The protocol has no "now", so a time this close to the command's own stands for it. */
+  private static final long NOW_TOLERANCE_NS = Duration.ofMinutes(5).toNanos();
+
+  /** Returns the command without the set-ID bits that the caller cannot set or keep. */
+  SetAttr set(SetAttr m) {
+    InodeRow row = permissions.visible(m.inode());
+    Attr old = row.attr();
+    if (!isAllowedToWriters(m, old) || !permissions.allows(m.inode(), Mode.WRITE)) {
+      permissions.requireOwner(row, "change its attributes");
+    }
+    if (caller.uid() == 0) {
+      return m;
+    }
+    int gid = sets(m, SetAttr.GID) ? m.gid() : old.gid();
+    if ((sets(m, SetAttr.UID) && m.uid() != old.uid())
+        || (gid != old.gid() && gid != caller.gid())) {
+      throw permissions.denied(row, "only the superuser can give it to another user or group");
+    }
+    int mode = old.mode();
+    if (sets(m, SetAttr.MODE)) {
+      mode = gid == caller.gid() ? m.mode() : m.mode() & ~Mode.SET_GID;
+      if (old.uid() != caller.uid()) {
+        mode = new Mode(mode, old.uid(), gid).withoutSetId();
+      }
+    } else if (sets(m, SetAttr.UID | SetAttr.GID) && !old.isDirectory()) {
+      mode = Mode.of(old).withoutSetId();
+    }
+    return new SetAttr(
+        m.inode(), m.mask() | SetAttr.MODE, mode, m.uid(), m.gid(), m.accessedNs(), m.modifiedNs());
+  }
+
+  /** The side effects of a write: current times and cleared set-ID bits. */
+  private boolean isAllowedToWriters(SetAttr m, Attr old) {
+    Mode mode = Mode.of(old);
+    return !sets(m, SetAttr.UID | SetAttr.GID)
+        && (!sets(m, SetAttr.MODE)
+            || (!old.isDirectory() && m.mode() != mode.bits() && m.mode() == mode.withoutSetId()))
+        && (!sets(m, SetAttr.ACCESSED) || isNow(m.accessedNs()))
+        && (!sets(m, SetAttr.MODIFIED) || isNow(m.modifiedNs()));
+  }
+
+  private boolean isNow(long timeNs) {
+    return timeNs > c.nowNs() - NOW_TOLERANCE_NS && timeNs < c.nowNs() + NOW_TOLERANCE_NS;
+  }
+
+  private static boolean sets(SetAttr m, int fields) {
+    return (m.mask() & fields) != 0;
+  }
+
+  void changeXattr(long inode, String name) {
+    InodeRow row = permissions.visible(inode);
+    if (caller.uid() != 0 && (name.startsWith("trusted.") || name.startsWith("security."))) {
+      throw permissions.denied(
+          row, "only the superuser can change trusted and security attributes");
+    }
+    boolean system = name.startsWith("system.") || name.equals(Attributes.POLICY);
+    boolean shared =
+        row.attr().isDirectory()
+            ? (row.attr().mode() & Mode.STICKY) != 0
+            : NodeType.of(row.attr()) != NodeType.FILE;
+    if (system || shared) {
+      permissions.requireOwner(row, "change this attribute");
+    }
+    if (!system) {
+      permissions.require(inode, Mode.WRITE);
+    }
+  }
+
+  /** Keeps a writer from planting code that runs as another user or group. */
+  void clearSetId(long inode) {
+    InodeRow file = c.inode(inode);
+    if (file != null && !file.attr().isDirectory() && permissions.losesSetId(file.attr())) {
+      new Attributes(c)
+          .set(new SetAttr(inode, SetAttr.MODE, Mode.of(file.attr()).withoutSetId(), 0, 0, 0, 0));
+    }
+  }
+}

@@ -1,0 +1,190 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/**
+ * Checks the command of a restricted caller in the same transaction that applies it. A command that
+ * is not listed is denied.
+ *
+ * <p>A lease is like a file descriptor: permission is checked when it is granted. Commands under a
+ * lease can name only the chunks that were staged under it.
+ */
+public final class CommandGuard {
+  private final Changes c;
+  private final Caller caller;
+  private final long client;
+  private final Permissions permissions;
+  private final EntryRules entries;
+  private final AttributeRules attributes;
+  private final NewInodes newInodes;
+
+  public CommandGuard(Changes c, Caller caller, long client) {
+    this.c = c;
+    this.caller = caller;
+    this.client = client;
+    permissions = new Permissions(c, caller);
+    entries = new EntryRules(c, caller, permissions);
+    attributes = new AttributeRules(c, caller, permissions);
+    newInodes = new NewInodes(c, caller);
+  }
+
+  /** Passes the permitted form of the command to {@code execute}, or throws a {@link Refusal}. */
+  public Message apply(Command command, Function<Command, Message> execute) {
+    return switch (command) {
+      case Command.SetAttr m -> execute.apply(attributes.set(m));
+      case Command.CommitPack m -> commitPack(m, execute);
+      case PosixCommand.SetLocks m -> setLocks(m, execute);
+      default -> {
+        check(command);
+        yield execute.apply(newInodes.assignOwner(command));
+      }
+    };
+  }
+
+  private void check(Command command) {
+    switch (command) {
+      case Command.OpenSession _,
+          Command.CloseSession _,
+          Command.ReleaseLease _,
+          ExtentCommand.AllocateChunks _,
+          ExtentCommand.StageEdits _,
+          PosixCommand.OpenClientLease _,
+          PosixCommand.CloseClientLease _,
+          PosixCommand.DropHolds _ -> {}
+      case ExtentCommand.Relocate _ -> {} // moves only the extents of Permissions.relocatable
+      case Command.Allocate m when m.fresh() -> {}
+      case Command.Mkdir m -> entries.mkdir(m.parent(), m.name());
+      case Command.Mknod m -> entries.create(m.parent(), m.name(), NodeType.FILE);
+      case PosixCommand.CreateHeld m -> check(m.file());
+      case PosixCommand.MakeSpecial m -> makeSpecial(m.node());
+      case Command.Symlink m -> entries.create(m.parent(), m.name(), NodeType.SYMLINK);
+      case Command.HardLink m -> entries.hardLink(m);
+      case Command.Unlink m -> entries.remove(m.parent(), m.name());
+      case Command.Rmdir m -> entries.remove(m.parent(), m.name());
+      case Command.Rename m -> entries.rename(m);
+      case Command.Create m -> create(m);
+      case Command.Stage m -> entries.stage(m.policyParent());
+      case Command.AcquireLease m -> permissions.require(m.inode(), Mode.WRITE);
+      case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE ->
+          requireOpenable(m.inode());
+      case PosixCommand.HoldFile m -> permissions.require(m.inode(), Mode.WRITE);
+      case Command.Truncate m when m.epoch() == 0 -> {
+        permissions.require(m.inode(), Mode.WRITE);
+        attributes.clearSetId(m.inode());
+      }
+      case Command.Truncate m -> write(m.inode(), Command.Link.NONE);
+      case Command.Commit m -> write(m.inode(), m.link());
+      case ExtentCommand.CommitExtents m -> write(m.inode(), m.link());
+      case PosixCommand.CommitSmallFiles m ->
+          m.files().forEach(file -> write(file.inode(), Command.Link.NONE));
+      case ExtentCommand.CloneRange m -> {
+        permissions.requireRead(m.source());
+        write(m.inode(), Command.Link.NONE);
+      }
+      case Command.SetXattr m -> attributes.changeXattr(m.inode(), m.name());
+      case Command.RemoveXattr m -> attributes.changeXattr(m.inode(), m.name());
+      case ExtentCommand.SetFilePolicy m ->
+          permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
+      default ->
+          throw permissions.denied(
+              command.getClass().getSimpleName(),
+              "this needs credentials without a uid, path or volume");
+    }
+  }
+
+  private void create(Command.Create m) {
+    entries.create(m.parent(), m.name(), NodeType.FILE);
+    InodeRow existing = entries.lookup(m.parent(), m.name());
+    if (existing != null && !m.exclusive()) {
+      permissions.require(existing.attr().inode(), Mode.WRITE);
+    }
+  }
+
+  private void makeSpecial(Command.Mknod node) {
+    NodeType type = NodeType.ofMode(node.mode());
+    entries.create(node.parent(), node.name(), type);
+    if (type.isDevice() && caller.uid() != 0) {
+      throw permissions.denied(node.name(), "only the superuser can create a device");
+    }
+  }
+
+  private void write(long inode, Command.Link link) {
+    LeaseRow lease = c.lease(inode);
+    if (lease == null || lease.client() != client) {
+      return; // the command fails with LEASE_LOST
+    }
+    if (link.parent() != 0) {
+      permissions.requireOwner(Inodes.existing(c, inode), "give it a name");
+      entries.link(link);
+    }
+    attributes.clearSetId(inode);
+  }
+
+  private void requireOpenable(long inode) {
+    if (!permissions.allows(inode, Mode.WRITE)) {
+      permissions.requireRead(inode);
+    }
+  }
+
+  /** Unlocking is always allowed, and so are locks on a deleted file. */
+  private Message setLocks(PosixCommand.SetLocks m, Function<Command, Message> execute) {
+    long inode = m.key().inode();
+    if (!m.ranges().isEmpty() && (c.inode(inode) != null || inode >= c.cluster().nextInode())) {
+      requireOpenable(inode);
+      if (!m.key().flock() && m.ranges().stream().anyMatch(PosixCommand.LockRange::exclusive)) {
+        permissions.require(inode, Mode.WRITE);
+      }
+    }
+    Message reply = execute.apply(m);
+    return reply instanceof PosixReply.Granted granted
+            && !permissions.allows(inode, Permissions.STAT)
+        ? new PosixReply.Granted(granted.token(), null)
+        : reply;
+  }
+
+  /** Each file of a pack is permitted or refused by itself. */
+  private Message commitPack(Command.CommitPack m, Function<Command, Message> execute) {
+    if (m.files().size() > Command.CommitPack.MAX_FILES || Holds.isHeld(c, m.inode())) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A pack must be a staged file with at most " + Command.CommitPack.MAX_FILES + " files");
+    }
+    List<Command.PackedFile> permitted = new ArrayList<>();
+    Map<Integer, MasterReply.PackedOutcome> refused = new TreeMap<>();
+    for (int i = 0; i < m.files().size(); i++) {
+      try {
+        entries.link(m.files().get(i).link());
+        permitted.add(newInodes.assignOwner(m.files().get(i)));
+      } catch (Refusal refusal) {
+        refused.put(i, new MasterReply.PackedOutcome(null, refusal.reply()));
+      }
+    }
+    MasterReply.Packed packed =
+        (MasterReply.Packed)
+            execute.apply(
+                new Command.CommitPack(
+                    m.inode(), m.epoch(), m.chunks(), permitted, List.of(), m.next(), m.groups()));
+    List<MasterReply.PackedOutcome> outcomes = new ArrayList<>(packed.outcomes());
+    refused.forEach(outcomes::add);
+    return new MasterReply.Packed(outcomes, packed.next());
+  }
+}

@@ -1,0 +1,122 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Command;
+import org.jspecify.annotations.Nullable;
+
+/** The permissions for adding, removing and renaming directory entries. */
+record EntryRules(Tables t, Caller caller, Permissions permissions) {
+  private static final int MODIFY = Mode.WRITE | Mode.SEARCH;
+
+  /** Returns the inode of a visible name, or null if the name is free. */
+  @Nullable InodeRow lookup(long parent, String name) {
+    permissions.requireLookup(permissions.directory(parent), name);
+    EntryRow entry = t.entry(parent, name);
+    return entry == null ? null : Inodes.existing(t, entry.inode());
+  }
+
+  /** Passes if the name is taken, so that the command fails with EXISTS as POSIX requires. */
+  void create(long parent, String name, NodeType type) {
+    if (lookup(parent, name) == null) {
+      modify(parent, name, type);
+    }
+  }
+
+  /** A caller can create its own subtree, but not remove it or put a link in its place. */
+  void mkdir(long parent, String name) {
+    InodeRow directory = permissions.directory(parent);
+    String path = permissions.requireLookup(directory, name).path();
+    boolean ownRoot =
+        path.equals(caller.path()) && Mode.of(directory.attr()).allows(caller, MODIFY);
+    if (!ownRoot && !new Scope(caller).isVolumeDirectory(path)) {
+      create(parent, name, NodeType.DIRECTORY);
+    }
+  }
+
+  /** Refuses an upload before its data is sent. The commit checks the name. */
+  void stage(long parent) {
+    if (parent != 0
+        && !new Scope(caller)
+            .isVolumeDirectory(permissions.locate(permissions.directory(parent)).path())) {
+      permissions.require(parent, MODIFY);
+    }
+  }
+
+  void link(Command.Link link) {
+    create(link.parent(), link.name(), NodeType.FILE);
+    if (link.replace()) {
+      remove(link.parent(), link.name());
+    }
+  }
+
+  /** Follows Linux with fs.protected_hardlinks, so nobody can keep another user's file alive. */
+  void hardLink(Command.HardLink m) {
+    InodeRow source = permissions.visible(m.inode());
+    NodeType type = NodeType.of(source.attr());
+    if (type != NodeType.FILE
+        || permissions.losesSetId(source.attr())
+        || !permissions.allows(m.inode(), Mode.READ | Mode.WRITE)) {
+      permissions.requireOwner(source, "link to it");
+    }
+    create(m.parent(), m.name(), type);
+    requireOwnerForVolume(source, m.parent(), m.name());
+  }
+
+  void remove(long parent, String name) {
+    InodeRow victim = lookup(parent, name);
+    if (victim == null) {
+      return;
+    }
+    modify(parent, name, NodeType.of(victim.attr()));
+    InodeRow directory = Inodes.directory(t, parent);
+    if ((directory.attr().mode() & Mode.STICKY) != 0 && !permissions.owns(directory)) {
+      permissions.requireOwner(victim, "remove it from a sticky directory");
+    }
+  }
+
+  void rename(Command.Rename m) {
+    InodeRow source = lookup(m.parent(), m.name());
+    InodeRow target = lookup(m.newParent(), m.newName());
+    if (source == null || (target != null && m.noReplace())) {
+      return;
+    }
+    remove(m.parent(), m.name());
+    remove(m.newParent(), m.newName());
+    move(source, m.newParent(), m.newName());
+    if (target != null && m.exchange()) {
+      move(target, m.parent(), m.name());
+    }
+  }
+
+  private void move(InodeRow moved, long parent, String name) {
+    modify(parent, name, NodeType.of(moved.attr()));
+    requireOwnerForVolume(moved, parent, name);
+    if (moved.attr().isDirectory() && moved.parent() != parent) {
+      permissions.require(moved.attr().inode(), Mode.WRITE); // its ".." changes
+    }
+  }
+
+  /** Under a volume's name, a file is no longer protected by its mode. */
+  private void requireOwnerForVolume(InodeRow file, long parent, String name) {
+    if (isVolumeFile(parent, name)) {
+      permissions.requireOwner(file, "turn it into a volume");
+    }
+  }
+
+  /** A symbolic link under a volume's name would lead a gateway to another volume. */
+  private void modify(long parent, String name, NodeType type) {
+    if (type != NodeType.FILE || !isVolumeFile(parent, name)) {
+      permissions.require(parent, MODIFY);
+    }
+  }
+
+  private boolean isVolumeFile(long parent, String name) {
+    return new Scope(caller)
+        .isVolumeFile(permissions.locate(Inodes.directory(t, parent), name).path());
+  }
+}

@@ -1,0 +1,48 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The position of a name in the tree, as far as it decides access.
+ *
+ * @param path stops growing once it is longer than any credential's limit
+ * @param gates the distinct modes of the ancestors that not every user may search
+ */
+record Location(String path, List<Mode> gates) {
+  private static final Location ROOT = new Location("/", List.of());
+  private static final int SIGNIFICANT_LENGTH = 2_048;
+
+  /** The location of the first name of an inode that has one. */
+  static Location of(Tables t, InodeRow inode) {
+    List<InodeRow> upwards = new ArrayList<>(List.of(inode));
+    while (upwards.getLast().parent() != 0) {
+      upwards.add(Inodes.existing(t, upwards.getLast().parent()));
+    }
+    Location location = ROOT;
+    for (int i = upwards.size() - 1; i > 0; i--) {
+      location = location.child(upwards.get(i).attr(), upwards.get(i - 1).name());
+    }
+    return location;
+  }
+
+  /** An entry of the directory that is at this location. */
+  Location child(Attr directory, String name) {
+    Mode mode = Mode.of(directory);
+    return new Location(
+        path.length() > SIGNIFICANT_LENGTH ? path : (path.equals("/") ? path : path + "/") + name,
+        mode.isSearchableByAll() || gates.contains(mode)
+            ? gates
+            : Stream.concat(gates.stream(), Stream.of(mode)).toList());
+  }
+
+  boolean isReachableBy(Caller caller) {
+    return gates.stream().allMatch(gate -> gate.allows(caller, Mode.SEARCH));
+  }
+}

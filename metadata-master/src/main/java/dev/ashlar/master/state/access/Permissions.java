@@ -1,0 +1,215 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
+
+/**
+ * The access of one caller to inodes and names in one state of the tree. An inode is accessible if
+ * one of its names is in the caller's scope, every directory above that name is searchable, and its
+ * mode allows the access. The files of the caller's volume are accessible whatever their mode.
+ * Directories that lead to the scope show only their attributes.
+ */
+public final class Permissions {
+  /** Access to the attributes only. */
+  static final int STAT = 0;
+
+  /** Bounds the work for a file with many hard links. */
+  private static final int MAX_LINKS = 4_096;
+
+  private final Tables t;
+  private final Caller caller;
+  private final Scope scope;
+  private final Map<Long, Location> directories = new HashMap<>();
+
+  public Permissions(Tables t, Caller caller) {
+    this.t = t;
+    this.caller = caller;
+    scope = new Scope(caller);
+  }
+
+  /** The files whose bytes the sender of the current command may replace with a copy. */
+  public static LongPredicate relocatable(Changes c) {
+    Caller caller = c.caller();
+    if (caller == null || !caller.isRestricted()) {
+      return _ -> true;
+    }
+    Permissions permissions = new Permissions(c, caller);
+    Map<Long, Boolean> known = new HashMap<>();
+    return inode -> known.computeIfAbsent(inode, permissions::mayRelocate);
+  }
+
+  private boolean mayRelocate(long inode) {
+    InodeRow file = t.inode(inode);
+    return allows(inode, Mode.READ | Mode.WRITE) && (file == null || !losesSetId(file.attr()));
+  }
+
+  /** Whether a write by this caller must clear the file's set-user-ID or set-group-ID bit. */
+  boolean losesSetId(Attr file) {
+    Mode mode = Mode.of(file);
+    return caller.uid() != 0
+        && mode.withoutSetId() != mode.bits()
+        && (file.uid() != caller.uid() || file.gid() != caller.gid());
+  }
+
+  public boolean mayRead(long inode) {
+    return allows(inode, Mode.READ);
+  }
+
+  public void requireRead(long inode) {
+    require(inode, Mode.READ);
+  }
+
+  boolean allows(long inode, int wanted) {
+    InodeRow row = t.inode(inode);
+    if (row == null) {
+      Tombstones.Tombstone deleted = Tombstones.find(t, inode);
+      return deleted != null
+          && grants(deleted.location(), wanted, deleted.mode().allows(caller, wanted));
+    }
+    // A file that was created read-only is still writable through the handle that created it.
+    boolean byMode =
+        Mode.of(row.attr()).allows(caller, wanted)
+            || (row.attr().uid() == caller.uid() && isOpen(inode));
+    return anyName(row, name -> grants(name, wanted, byMode), byMode);
+  }
+
+  private boolean grants(Location name, int wanted, boolean byMode) {
+    return wanted == STAT
+        ? isVisible(name)
+        : scope.isVolumeFile(name.path()) || (byMode && isInside(name));
+  }
+
+  private boolean isInside(Location name) {
+    return scope.contains(name.path()) && name.isReachableBy(caller);
+  }
+
+  boolean isVisible(Location name) {
+    String path = name.path();
+    return scope.isVolumeFile(path)
+        || scope.leadsToVolume(path)
+        || ((scope.contains(path) || scope.leadsToSubtree(path)) && name.isReachableBy(caller));
+  }
+
+  boolean isInScope(InodeRow row) {
+    return anyName(row, name -> grants(name, Mode.READ, true), true);
+  }
+
+  /** Whether the caller has the rights of the inode's owner. */
+  boolean owns(InodeRow row) {
+    boolean owner = caller.uid() == 0 || caller.uid() == row.attr().uid();
+    return anyName(row, name -> grants(name, Mode.WRITE, owner), owner);
+  }
+
+  /**
+   * Tests the names of an inode. One without a known name counts as {@code ifOpen}, if it is open.
+   */
+  private boolean anyName(InodeRow row, Predicate<Location> test, boolean ifOpen) {
+    long inode = row.attr().inode();
+    if (row.attr().isDirectory()) {
+      return test.test(locate(row));
+    }
+    if (row.parent() == 0) {
+      Tombstones.Tombstone unlinked = Tombstones.find(t, inode);
+      return unlinked == null ? ifOpen && isOpen(inode) : test.test(unlinked.location());
+    }
+    return test.test(locate(Inodes.existing(t, row.parent()), row.name()))
+        || t.keys(Table.LINKS.key(inode), MAX_LINKS).stream()
+            .map(key -> locate(Inodes.existing(t, Keys.number(key, 1)), Keys.name(key, 2)))
+            .anyMatch(test);
+  }
+
+  private boolean isOpen(long inode) {
+    LeaseRow lease = t.lease(inode);
+    return (lease != null && caller.equals(SessionOwners.of(t, lease.client())))
+        || t.all(Holds.HoldRow.class, Table.HOLDS.key(inode)).stream()
+            .anyMatch(hold -> caller.equals(SessionOwners.of(t, hold.row().client())));
+  }
+
+  Location locate(InodeRow directory) {
+    Location parent = directories.get(directory.parent());
+    return directories.computeIfAbsent(
+        directory.attr().inode(),
+        _ ->
+            parent == null
+                ? Location.of(t, directory)
+                : parent.child(Inodes.existing(t, directory.parent()).attr(), directory.name()));
+  }
+
+  Location locate(InodeRow directory, String name) {
+    return locate(directory).child(directory.attr(), name);
+  }
+
+  /** Refuses with PERMISSION, or NOT_FOUND. The message never names a hidden path. */
+  void require(long inode, int wanted) {
+    if (allows(inode, wanted)) {
+      return;
+    }
+    InodeRow row = Inodes.existing(t, inode);
+    throw denied(row, (wanted & Mode.WRITE) != 0 ? "no write permission" : "no read permission");
+  }
+
+  InodeRow visible(long inode) {
+    require(inode, STAT);
+    return Inodes.existing(t, inode);
+  }
+
+  InodeRow directory(long inode) {
+    require(inode, STAT);
+    return Inodes.directory(t, inode);
+  }
+
+  /** Refuses a hidden name whether it exists or not. */
+  Location requireLookup(InodeRow directory, String name) {
+    Inodes.validName(name);
+    Location entry = locate(directory, name);
+    if (!isVisible(entry)) {
+      throw denied(
+          entry.path(),
+          scope.contains(entry.path()) || scope.leadsToSubtree(entry.path())
+              ? "no search permission on its directory"
+              : limits());
+    }
+    return entry;
+  }
+
+  void requireOwner(InodeRow row, String action) {
+    if (!owns(row)) {
+      throw denied(row, "only the owner can " + action);
+    }
+  }
+
+  Refusal denied(InodeRow row, String reason) {
+    long inode = row.attr().inode();
+    boolean shown = inode == Attr.ROOT || (row.parent() != 0 && isVisible(Location.of(t, row)));
+    return denied(
+        shown ? Inodes.path(t, inode) : "inode " + inode,
+        isInScope(row)
+            ? reason
+            : caller.path().equals("/") ? "no accessible path leads to it" : limits());
+  }
+
+  Refusal denied(String subject, String reason) {
+    String user = caller.uid() == 0 ? "" : " (uid " + Integer.toUnsignedString(caller.uid()) + ")";
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        subject + ": permission denied for '" + caller.name() + "'" + user + ": " + reason);
+  }
+
+  private String limits() {
+    return "these credentials are limited to " + scope.describe();
+  }
+}

@@ -1,0 +1,60 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Compares absolute paths with the path and volume limits of a caller. */
+record Scope(Caller caller) {
+  boolean contains(String path) {
+    return !caller.path().isEmpty() && isWithin(path, caller.path());
+  }
+
+  /** Whether this is the caller's subtree or a directory above it. */
+  boolean leadsToSubtree(String path) {
+    return !caller.path().isEmpty() && isWithin(caller.path(), path);
+  }
+
+  boolean leadsToVolume(String path) {
+    return !caller.volume().isEmpty() && isWithin(VolumeFiles.DIRECTORY, path);
+  }
+
+  boolean isVolumeDirectory(String path) {
+    return !caller.volume().isEmpty() && path.equals(VolumeFiles.DIRECTORY);
+  }
+
+  boolean isVolumeFile(String path) {
+    int slash = path.lastIndexOf('/');
+    return isVolumeDirectory(path.substring(0, slash))
+        && VolumeFiles.belongsTo(path.substring(slash + 1), caller.volume());
+  }
+
+  /** Prefixes of the entries of a directory that lead to the subtree or the volume. */
+  List<String> entryPrefixes(String directory) {
+    List<String> prefixes = new ArrayList<>();
+    if (leadsToSubtree(directory) && !contains(directory)) {
+      prefixes.add(nextName(directory, caller.path()));
+    }
+    if (isVolumeDirectory(directory)) {
+      prefixes.addAll(List.of(caller.volume(), VolumeFiles.TEMPORARY_PREFIX));
+    } else if (leadsToVolume(directory)) {
+      prefixes.add(nextName(directory, VolumeFiles.DIRECTORY));
+    }
+    return prefixes;
+  }
+
+  /** The limits, for messages. */
+  String describe() {
+    String volume = caller.volume().isEmpty() ? "" : "volume " + caller.volume();
+    return caller.path() + (caller.path().isEmpty() || volume.isEmpty() ? "" : " and ") + volume;
+  }
+
+  private static String nextName(String directory, String below) {
+    return below.substring(directory.equals("/") ? 1 : directory.length() + 1).split("/", 2)[0];
+  }
+
+  private static boolean isWithin(String path, String directory) {
+    return directory.equals("/") || path.equals(directory) || path.startsWith(directory + "/");
+  }
+}

@@ -1,0 +1,5 @@
+/** Deterministic access control: file permissions, session owners and revocations. */
+@NullMarked
+package dev.ashlar.master.state.access;
+
+import org.jspecify.annotations.NullMarked;
