@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.nio.charset.StandardCharsets;
@@ -11,10 +12,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** The directory of volume logs, and the extended attributes on them. */
 final class Catalog {
-  static final String DIRECTORY = "/.volumes";
+  static final String DIRECTORY = VolumeFiles.DIRECTORY;
   static final int FILE_MODE = 0600;
 
   /** A random token and a description of the latest writer. */
@@ -26,12 +29,17 @@ final class Catalog {
   /** A size that the current writer is asked to grow the volume to. */
   static final String GROW_TO = "system.volume.grow-to";
 
-  private static final String TEMPORARY_PREFIX = ".unfinished-";
+  /** The length of the log of a clone's origin, for a writer whose credentials hide the origin. */
+  static final String ORIGIN_BYTES = "system.volume.origin-bytes";
+
   private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
   private static final int PAGE_ENTRIES = 200;
 
   final AshlarFileSystem fs;
   final World world;
+
+  /** Origins that the credentials do not cover. Asking again would fill the audit log. */
+  private final Set<VolumeName> hidden = ConcurrentHashMap.newKeySet();
 
   Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
@@ -104,7 +112,20 @@ final class Catalog {
   long sharedLogBytes(VolumeName name, long inode) throws AshlarException {
     long shared = snapshots(name).stream().mapToLong(entry -> entry.attr().size()).max().orElse(0);
     Optional<VolumeName> origin = attribute(inode, ORIGIN).flatMap(VolumeName::tryParse);
-    return shared > 0 || origin.isEmpty() ? shared : find(origin.get()).map(Attr::size).orElse(0L);
+    if (shared > 0 || origin.isEmpty()) {
+      return shared;
+    }
+    if (!hidden.contains(origin.get())) {
+      try {
+        return find(origin.get()).map(Attr::size).orElse(0L);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.PERMISSION) {
+          throw e;
+        }
+        hidden.add(origin.get());
+      }
+    }
+    return attribute(inode, ORIGIN_BYTES).map(Long::parseLong).orElse(0L);
   }
 
   /** Describes the process that holds the lease of a log. */
@@ -124,13 +145,13 @@ final class Catalog {
     return Long.toHexString(world.secure().nextLong());
   }
 
-  String temporaryName() {
-    return TEMPORARY_PREFIX + newToken();
+  String temporaryName(VolumeName name) {
+    return VolumeFiles.temporaryPrefix(name.volume()) + newToken();
   }
 
   /** Removes the logs of imports and rollbacks that were killed. */
   void removeAbandoned() throws AshlarException {
-    for (MasterReply.Entry entry : entries(TEMPORARY_PREFIX)) {
+    for (MasterReply.Entry entry : entries(VolumeFiles.TEMPORARY_PREFIX)) {
       try {
         if (world.wallNs() - entry.attr().changedNs() > ABANDONED_AFTER_NS
             && fs.leaseHolder(entry.attr().inode()).isEmpty()) {

@@ -125,7 +125,7 @@ public final class Volumes {
     requireKind(name, false);
     requireSupport();
     catalog.requireAbsent(name);
-    try (Unfinished file = new Unfinished()) {
+    try (Unfinished file = new Unfinished(name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
       LeasedLog log = LeasedLog.acquire(catalog, name, inode, process);
       try (AttachedVolume volume = serve(name, log, () -> DEFAULT_MEMORY_BYTES, true)) {
@@ -298,7 +298,10 @@ public final class Volumes {
     requireKind(snapshot, true);
     requireKind(name, false);
     catalog.requireAbsent(name);
-    catalog.setAttribute(cloneLog(snapshot, name.toString()), Catalog.ORIGIN, snapshot.toString());
+    long originBytes = catalog.get(snapshot).size();
+    long inode = cloneLog(snapshot, name.toString());
+    catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
+    catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(originBytes));
   }
 
   /** Atomically returns a detached volume to a snapshot. All snapshots are kept. */
@@ -307,7 +310,7 @@ public final class Volumes {
     var _ = catalog.get(snapshot);
     VolumeName name = snapshot.withoutSnapshot();
     try (LeasedLog old = lease(name, DETACH_WAIT);
-        Unfinished file = new Unfinished();
+        Unfinished file = new Unfinished(name);
         LeasedLog log = LeasedLog.acquire(catalog, name, cloneLog(snapshot, file.name), process)) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       Volume.open(log, VolumeConfig.standard(world, 0, () -> DEFAULT_MEMORY_BYTES, () -> {}))
@@ -341,11 +344,12 @@ public final class Volumes {
 
   /** A temporary name for a log, removed unless the log is published. */
   private final class Unfinished implements AutoCloseable {
-    private final String name = catalog.temporaryName();
+    private final String name;
     private final long directory;
     private boolean published;
 
-    Unfinished() throws AshlarException {
+    Unfinished(VolumeName volume) throws AshlarException {
+      name = catalog.temporaryName(volume);
       catalog.removeAbandoned();
       directory = catalog.directory();
     }

@@ -12,11 +12,15 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.rpc.FileSlice;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import java.io.IOException;
@@ -42,6 +46,9 @@ final class ChunkHandler implements RpcHandler {
   private static final int LOOKUP_THREADS = 4;
   private static final int LOOKUPS_WAITING = 4_096;
 
+  /** In place of a disk id: this work waits for the disks' threads, so it needs its own. */
+  private static final long MASKED_PARITY = -1;
+
   /** Most bytes in one read: widened to whole slices, they must fit a frame. */
   static final int READ_LIMIT = (4 << 20) - 2 * BlockLayout.SLICE_BYTES;
 
@@ -61,6 +68,9 @@ final class ChunkHandler implements RpcHandler {
   private final Consumer<DiskBlock> suspects;
   private final DiskThreads lookups;
   private final QuietLog quiet;
+  private final AuditLog audit;
+  private final RpcSender servers;
+  private final World world;
 
   /** A block where it lies. */
   record DiskBlock(long disk, BlockKey block) {}
@@ -74,7 +84,11 @@ final class ChunkHandler implements RpcHandler {
       Disks disks,
       ClientLoad load,
       Consumer<DiskBlock> suspects,
+      RpcSender servers,
       World world) {
+    this.servers = servers;
+    this.world = world;
+    audit = new AuditLog(world::nanoTime);
     this.suspects = suspects;
     this.server = server;
     this.gate = gate;
@@ -86,6 +100,20 @@ final class ChunkHandler implements RpcHandler {
 
   @Override
   public void handle(RpcRequest request) {
+    PeerIdentity peer = request.identity();
+    try {
+      if (peer != null) {
+        RoleTable.check(peer, request.message());
+      }
+    } catch (AshlarException e) {
+      request.payload().release();
+      fail(request, e);
+      return;
+    }
+    dispatch(request);
+  }
+
+  private void dispatch(RpcRequest request) {
     if (request.message() instanceof ChunkRequest.WriteBlock w) {
       write(request, w);
       return;
@@ -93,6 +121,8 @@ final class ChunkHandler implements RpcHandler {
     request.payload().release();
     switch (request.message()) {
       case ChunkRequest.SealBlock s -> seal(request, s);
+      case ChunkRequest.ReadBlock r when r.token().rights() == BlockToken.READ_RANGES ->
+          lookUp(request, r.disk(), () -> readMasked(request, MaskedRead.admit(r, gate)));
       case ChunkRequest.ReadBlock r -> {
         if (!answeredAtOnce(request, r)) {
           lookUp(request, r.disk(), () -> read(request, r));
@@ -259,6 +289,21 @@ final class ChunkHandler implements RpcHandler {
     }
   }
 
+  private void readMasked(RpcRequest request, MaskedRead masked) throws AshlarException {
+    ChunkRequest.ReadBlock r = masked.stored();
+    load.note();
+    if (masked.isOrdinary()) {
+      read(request, r);
+    } else if (masked.needsOtherBlocks()) {
+      run(request, MASKED_PARITY, () -> masked.replyWithParity(request, servers, world));
+    } else {
+      try (BlockBytes bytes = disks.serving(r.disk()).locate(r.block(), r.offset(), r.length())) {
+        masked.replyWithCopy(
+            request, copy(new DiskBlock(r.disk(), r.block()), bytes), bytes.crcs());
+      }
+    }
+  }
+
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
     note(r.token());
@@ -418,6 +463,9 @@ final class ChunkHandler implements RpcHandler {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     if (cause instanceof AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.BAD_TOKEN) {
+        audit.denial(request, e.getMessage());
+      }
       switch (e.code()) {
         case BAD_TOKEN, STALE_EPOCH, INVALID, CORRUPT, CONFLICT ->
             quiet.warn(server + " refused a request of " + request.peer() + ": " + e.getMessage());

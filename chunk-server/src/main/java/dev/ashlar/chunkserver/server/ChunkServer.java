@@ -142,7 +142,7 @@ public final class ChunkServer implements AutoCloseable {
           new TaskRunner(
               config.name(), config.rebuild().slots(), config.disks().size(), work, outbox, world);
       ChunkHandler requests =
-          new ChunkHandler(config.name(), gate, disks, load, this::suspect, world);
+          new ChunkHandler(config.name(), gate, disks, load, this::suspect, others, world);
       MasterLink l = new MasterLink(world, config, masters, outbox, this::heartbeat, this::obey);
       reporter = new BlockReporter(config.name(), l, tasks, world, config.reportBlocks());
       own(l);

@@ -1,10 +1,12 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.mask.MaskedChunk;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.TokenSigner;
+import dev.ashlar.protocol.access.RangeGrant;
 import dev.ashlar.protocol.message.MasterReply.TokenKey;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -105,7 +107,38 @@ final class TokenGate {
     }
   }
 
-  private void check(BlockToken token, int right) throws AshlarException {
+  /** The view that a range token opens, and a token with which servers read the stored bytes. */
+  record Masked(MaskedChunk chunk, BlockToken wholeChunk) {}
+
+  /** Checks a token with {@link BlockToken#READ_RANGES}, which is for exactly one chunk version. */
+  Masked checkRanges(BlockToken token, BlockKey block) throws AshlarException {
+    TokenSigner signer = check(token, BlockToken.READ_RANGES);
+    if (token.chunk() != block.chunk() || token.version() != block.version()) {
+      throw refused("the token is not for " + block);
+    }
+    MaskedChunk chunk =
+        new MaskedChunk(
+            RangeGrant.of(token),
+            (index, root) -> {
+              synchronized (signer) {
+                return signer.blind(new BlockKey(block.chunk(), block.version(), index), root);
+              }
+            });
+    synchronized (signer) {
+      return new Masked(
+          chunk,
+          signer.sign(
+              token.chunk(),
+              token.version(),
+              BlockToken.READ,
+              0,
+              token.group(),
+              token.expiresMs()));
+    }
+  }
+
+  /** Returns the key that signed the token. */
+  private TokenSigner check(BlockToken token, int right) throws AshlarException {
     Known now = known;
     if (now.signers.isEmpty()) {
       throw new AshlarException(
@@ -119,7 +152,7 @@ final class TokenGate {
     if (token.expiresMs() <= clockMs.getAsLong() + aheadMs) {
       throw refused("the token has expired; ask the master for a new one");
     }
-    now.verify(token);
+    return now.verify(token);
   }
 
   private static AshlarException refused(String why) {
@@ -156,7 +189,7 @@ final class TokenGate {
       return true;
     }
 
-    void verify(BlockToken t) throws AshlarException {
+    TokenSigner verify(BlockToken t) throws AshlarException {
       TokenSigner signer = signers.get(t.keyId());
       if (signer == null) {
         if (t.keyId() > newest) {
@@ -168,12 +201,13 @@ final class TokenGate {
         throw refused(
             "the token is signed with key " + t.keyId() + ", which the cluster does not use");
       }
-      if (t.mac().length != 32) {
+      boolean ranged = t.rights() == BlockToken.READ_RANGES;
+      if (ranged ? t.mac().length <= 32 : t.mac().length != 32) {
         throw refused("the signature has " + t.mac().length + " bytes");
       }
       Seen key = Seen.of(t);
       if (seen.containsKey(key)) {
-        return;
+        return signer;
       }
       boolean good;
       synchronized (signer) {
@@ -185,7 +219,10 @@ final class TokenGate {
       if (seen.size() >= REMEMBERED) {
         seen.clear();
       }
-      seen.put(key, true);
+      if (!ranged) { // a grant can be large
+        seen.put(key, true);
+      }
+      return signer;
     }
   }
 

@@ -21,6 +21,8 @@ public final class ClientCommands {
                 new CpCommand(),
                 new MvCommand(),
                 new RmCommand(),
+                new AttributeCommand.Chmod(),
+                new AttributeCommand.Chown(),
                 new PolicyCommand(),
                 new LockCommand(),
                 new WatchCommand(),

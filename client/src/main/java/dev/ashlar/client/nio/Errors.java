@@ -2,6 +2,7 @@ package dev.ashlar.client.nio;
 
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -42,6 +43,7 @@ final class Errors {
     IOException translated =
         switch (cause.code()) {
           case NOT_FOUND -> new NoSuchFileException(file);
+          case PERMISSION -> new AccessDeniedException(file, null, cause.getMessage());
           case EXISTS -> new FileAlreadyExistsException(file);
           case NOT_EMPTY -> new DirectoryNotEmptyException(file);
           default -> failure(path, String.valueOf(cause.getMessage()));

@@ -14,7 +14,6 @@ import dev.ashlar.client.internal.write.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -149,7 +148,7 @@ final class Relocator {
   }
 
   private void move(Copy copy) throws AshlarException {
-    try (Lease scratch = Lease.ofNewFile(services, Attr.ROOT, 0, policy.toString());
+    try (Lease scratch = Lease.ofNewFile(services, 0, 0, policy.toString());
         ChunkAllocator allocator = new ChunkAllocator(services, scratch)) {
       allocator.useReserve(useReserve);
       ChunkUpload.Result target =
@@ -219,10 +218,27 @@ final class Relocator {
               : StoredChunk.of(live.chunk());
       for (Extent source : sources.toList()) {
         if (!source.isHole() && source.chunk().id() == old.chunk()) {
-          sources.put(new Extent(source.offset(), source.end(), fresh, source.chunkOffset()));
+          sources.put(Extent.hole(source.offset(), source.end()));
+          if (live != null && fresh != null) {
+            keepLiveParts(
+                new Extent(source.offset(), source.end(), fresh, source.chunkOffset()),
+                live.ranges());
+          }
         }
       }
       return at(offset);
+    }
+
+    /** The new token may open only the live ranges, and show the rest as zeros. */
+    private void keepLiveParts(Extent source, List<ExtentReply.Range> live) {
+      long shift = source.offset() - source.chunkOffset();
+      for (ExtentReply.Range range : live) {
+        long from = Math.max(source.offset(), range.offset() + shift);
+        long to = Math.min(source.end(), range.offset() + range.length() + shift);
+        if (from < to) {
+          sources.put(source.slice(from, to));
+        }
+      }
     }
 
     List<ExtentCommand.Move> moves(int slot) {

@@ -1,0 +1,94 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.state.access.RevocationTable;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.SecurityReply;
+import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A master's own copy of the revocations, so that followers enforce them too. The list is also
+ * cached in a file, because the ports open before the Raft log has been replayed.
+ */
+record LocalRevocations(Path file, Supplier<@Nullable Node> nodes)
+    implements RevocationFeed.Source {
+  private static final Logger LOG = LoggerFactory.getLogger(LocalRevocations.class);
+
+  /** Applies the cached list, and returns a feed that is not started yet. */
+  static RevocationFeed load(MasterConfig config, Supplier<@Nullable Node> nodes) {
+    LocalRevocations local = new LocalRevocations(config.dir().resolve("revocations"), nodes);
+    Credentials credentials = config.credentials();
+    if (credentials != null) {
+      RevocationFeed.apply(local.cached().entries(), credentials);
+    }
+    return new RevocationFeed(credentials, local, RealWorld.INSTANCE);
+  }
+
+  @Override
+  public Message ask(SecurityRequest.GetRevocations request) throws AshlarException {
+    Node node = nodes.get();
+    if (node == null) {
+      throw new AshlarException(ErrorCode.RETRY, "This master is starting");
+    }
+    SecurityReply.Revocations list =
+        node.metadata().read(txn -> RevocationTable.list(new Tables(txn), request.knownDigest()));
+    if (!list.entries().isEmpty() && list.digest() > cached().digest()) {
+      save(list);
+    }
+    return list;
+  }
+
+  /** The file has a CRC32C and then the encoded list. */
+  private SecurityReply.Revocations cached() {
+    try {
+      if (Files.exists(file)) {
+        ByteBuffer content = ByteBuffer.wrap(Files.readAllBytes(file));
+        if (content.remaining() < Integer.BYTES || content.getInt() != Checksums.crc(content)) {
+          throw new IOException("wrong checksum");
+        }
+        return RecordCodec.decode(SecurityReply.Revocations.class, content);
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot read {}, will rebuild it from the metadata: {}", file, e.toString());
+    }
+    return new SecurityReply.Revocations(List.of(), 0);
+  }
+
+  private void save(SecurityReply.Revocations list) {
+    byte[] encoded = RecordCodec.encode(list);
+    ByteBuffer content =
+        ByteBuffer.allocate(Integer.BYTES + encoded.length)
+            .putInt(Checksums.crc(ByteBuffer.wrap(encoded)))
+            .put(encoded);
+    Path temporary = file.resolveSibling("revocations.new");
+    try {
+      Files.write(
+          temporary,
+          content.array(),
+          StandardOpenOption.CREATE,
+          StandardOpenOption.TRUNCATE_EXISTING,
+          StandardOpenOption.SYNC);
+      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException e) {
+      LOG.warn("Cannot write {}: {}", file, e.toString());
+    }
+  }
+}
