@@ -6,6 +6,7 @@ import dev.ashlar.master.state.namespace.PathWalk;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
