@@ -1,0 +1,380 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.ashlar.master.state.access.Permissions;
+import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.access.SessionOwners;
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.testing.RandomRecords;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Permissions and limits as the state machine and the queries decide them. */
+class PermissionsTest {
+  private static final Caller ROOT = new Caller("root", 0, 0, "/", "");
+  private static final Caller ALICE = new Caller("alice", 1000, 100, "/", "");
+  private static final Caller BOB = new Caller("bob", 1001, 101, "/", "");
+  private static final Caller APP = new Caller("app", 0, 0, "/srv/app", "");
+  private static final Caller VM = new Caller("vm", 1002, 102, "", "db");
+  private static final List<Caller> CALLERS = List.of(ROOT, ALICE, BOB, APP, VM);
+  private static final long GROUP = 1;
+
+  private final World w = new World(new MemoryStore(), "rs-2-1").withGroup();
+  private long seq;
+  private long tmp;
+  private long srv;
+  private long app;
+  private long vault;
+  private long secret;
+
+  @BeforeEach
+  void createTree() {
+    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST));
+    CALLERS.forEach(caller -> ok(caller, new Command.OpenSession("host")));
+    tmp = mkdir(ROOT, Attr.ROOT, "tmp", 01777);
+    srv = w.mkdir(Attr.ROOT, "srv");
+    app = w.mkdir(srv, "app");
+    vault = mkdir(ROOT, srv, "app2", 0700);
+    secret = w.file(vault, "secret", 1, GROUP);
+    ok(ROOT, chmod(secret, 0666));
+  }
+
+  @AfterEach
+  void close() {
+    w.close();
+  }
+
+  @Test
+  void inodeNumbersDoNotBypassSearchPermissionOrLimits() {
+    for (Caller caller : List.of(ALICE, APP, VM)) {
+      for (Command command :
+          List.of(
+              new Command.AcquireLease(secret),
+              new Command.Truncate(secret, 0, 0, 0),
+              chmod(secret, 0777),
+              new Command.HardLink(secret, caller.equals(APP) ? app : tmp, "link"),
+              new Command.Unlink(vault, "secret"),
+              new Command.Unlink(vault, "absent"),
+              xattr(secret, "user.a"),
+              new ExtentCommand.SetFilePolicy(secret, "mirror-1"),
+              new Command.Create(vault, "secret", 0, 0, 0, false, ""),
+              rename(vault, "secret", app, "mine"))) {
+        denied(caller, command);
+      }
+      for (MasterRequest query :
+          List.of(
+              new MasterRequest.GetAttr(secret),
+              new MasterRequest.ReadDir(vault, "", 9),
+              new MasterRequest.Lookup(vault, "absent"),
+              new MasterRequest.ListXattrs(secret),
+              new MasterRequest.GetXattr(secret, "user.a"),
+              new MasterRequest.ReadLink(secret))) {
+        World.refused(ErrorCode.PERMISSION, query(caller, query));
+        assertFalse(query(caller, query).toString().contains("secret"));
+      }
+      MasterReply.Opened copy = stage(caller);
+      denied(
+          caller,
+          new ExtentCommand.CloneRange(
+              copy.attr().inode(), copy.epoch(), 0, secret, ExtentCommand.LATEST, 0, 1, true));
+      denied(
+          caller,
+          new Command.Commit(
+              copy.attr().inode(),
+              copy.epoch(),
+              List.of(),
+              0,
+              0,
+              new Command.Link(vault, "secret", true),
+              true));
+      denied(BOB, chmod(copy.attr().inode(), 0777));
+    }
+    ok(ROOT, new Command.HardLink(secret, app, "shared"));
+    ok(APP, xattr(secret, "user.a"));
+    ok(ALICE, xattr(secret, "user.a"));
+  }
+
+  @Test
+  void pathLimitShowsOnlyTheWayToTheSubtree() {
+    assertEquals(List.of("srv"), list(APP, Attr.ROOT));
+    assertEquals(List.of("app"), list(APP, srv));
+    ok(APP, new Command.Symlink(app, "out", "../app2/secret", 0, 0));
+    ok(APP, new Command.Symlink(app, "in", "/srv/app", 0, 0));
+    World.refused(
+        ErrorCode.PERMISSION, query(APP, new MasterRequest.Resolve("/srv/app/out", true)));
+    assertInstanceOf(
+        MasterReply.Resolved.class, query(APP, new MasterRequest.Resolve("/srv/app/in/..", true)));
+    denied(APP, chmod(srv, 0777));
+    denied(APP, rename(app, "in", tmp, "in"));
+    denied(APP, new Command.Rmdir(srv, "app"));
+    World.refused(ErrorCode.EXISTS, send(APP, new Command.Mkdir(Attr.ROOT, "srv", 0, 0, 0)));
+    ok(ROOT, rename(srv, "app", srv, "old"));
+    denied(APP, new Command.Unlink(app, "in"));
+    denied(APP, new Command.Symlink(srv, "app", "/", 0, 0));
+    mkdir(APP, srv, "app", 0755);
+  }
+
+  @Test
+  void stickyDirectoryProtectsEntriesFromEveryKindOfReplacement() {
+    mknod(ALICE, tmp, "a", 0666);
+    mknod(BOB, tmp, "b", 0666);
+    denied(BOB, new Command.Unlink(tmp, "a"));
+    denied(BOB, rename(tmp, "a", tmp, "c"));
+    denied(BOB, rename(tmp, "b", tmp, "a"));
+    denied(BOB, new Command.Rename(tmp, "b", tmp, "a", false, true));
+    List<Command.PackedFile> files =
+        Stream.of("a", "b")
+            .map(name ->
+                new Command.PackedFile(new Command.Link(tmp, name, true), 0644, 0, 0, "", 0, 0, 0))
+            .toList();
+    MasterReply.Packed packed =
+        (MasterReply.Packed)
+            ok(BOB, new Command.CommitPack(0, 0, List.of(), files, List.of(), false, new long[0]));
+    World.refused(ErrorCode.PERMISSION, packed.outcomes().getFirst().refusal());
+    assertEquals(BOB.uid(), packed.outcomes().getLast().attr().uid());
+    ok(ALICE, new Command.Unlink(tmp, "a"));
+  }
+
+  @Test
+  void ownershipAndAttributesFollowPosix() {
+    long file = mknod(ALICE, tmp, "a", 06777);
+    assertEquals(List.of(1000, 100), List.of(attr(file).uid(), attr(file).gid()));
+    denied(BOB, chmod(file, 0600));
+    denied(ALICE, new Command.SetAttr(file, Command.SetAttr.UID, 0, 1001, 0, 0, 0));
+    denied(ALICE, new Command.SetAttr(file, Command.SetAttr.GID, 0, 0, 101, 0, 0));
+    denied(BOB, new Command.SetAttr(file, Command.SetAttr.MODIFIED, 0, 0, 0, 0, 1L << 60));
+    ok(BOB, new Command.SetAttr(file, Command.SetAttr.MODIFIED, 0, 0, 0, 0, w.nowNs));
+    ok(BOB, xattr(file, "user.a"));
+    denied(BOB, xattr(file, "system.a"));
+    denied(BOB, xattr(tmp, "user.a"));
+    denied(ALICE, xattr(file, "security.capability"));
+    ok(ROOT, xattr(file, "trusted.a"));
+    assertEquals(
+        new MasterReply.Names(List.of("user.a")), query(ALICE, new MasterRequest.ListXattrs(file)));
+    assertEquals(06777, attr(file).mode());
+    ok(BOB, new Command.Truncate(file, 0, 1, 0));
+    assertEquals(0777, attr(file).mode());
+    ok(ALICE, chmod(file, 0466));
+    denied(ALICE, new Command.AcquireLease(file));
+    denied(
+        ALICE, new PosixCommand.MakeSpecial(new Command.Mknod(tmp, "disk", 060666, 0, 0, ""), 1));
+    long inherited = mknod(ALICE, mkdir(ROOT, tmp, "setgid", 02777), "b", 02755);
+    assertEquals(List.of(0, 0755), List.of(attr(inherited).gid(), attr(inherited).mode()));
+  }
+
+  @Test
+  void volumeLimitCoversItsSnapshotsAndNothingElse() {
+    long volumes = mkdir(VM, Attr.ROOT, ".volumes", 0777);
+    assertEquals(List.of(0, 0700), List.of(attr(volumes).uid(), attr(volumes).mode()));
+    ok(VM, new Command.AcquireLease(mknod(ROOT, volumes, "db", 0600)));
+    denied(VM, new Command.AcquireLease(mknod(ROOT, volumes, "db2", 0666)));
+    mknod(VM, volumes, "db@monday", 0600);
+    assertEquals(List.of("db", "db@monday"), list(VM, volumes));
+    denied(VM, new Command.Symlink(volumes, "db@link", "db2", 0, 0));
+    denied(VM, rename(volumes, "db@monday", volumes, "db2"));
+  }
+
+  @Test
+  void relocationLeavesFilesAloneThatTheCallerCannotWrite() {
+    MasterReply.Opened clone = w.create(app, "clone");
+    long inode = clone.attr().inode();
+    w.ask(
+        new ExtentCommand.CloneRange(
+            inode, clone.epoch(), 0, secret, ExtentCommand.LATEST, 0, 100, true));
+    long shared = firstChunk(secret);
+    for (Caller caller : List.of(ALICE, APP)) {
+      MasterReply.Opened scratch = stage(caller);
+      ChunkPlace copy = scratch.chunks().getFirst();
+      ok(
+          caller,
+          new ExtentCommand.Relocate(
+              scratch.attr().inode(),
+              scratch.epoch(),
+              List.of(w.sealed(copy, 100, 0)),
+              List.of(new ExtentCommand.Move(GROUP, shared, 1, 0, 100, 0, 0))));
+      assertEquals(shared, firstChunk(secret));
+      assertEquals(caller.equals(APP) ? copy.chunk() : shared, firstChunk(inode));
+    }
+  }
+
+  @Test
+  void sessionsAndTheirStoredRepliesBelongToOneIdentity() {
+    long lease = ((PosixReply.Granted) ok(ALICE, new PosixCommand.OpenClientLease())).token();
+    for (long number : new long[] {seq, seq + 1}) {
+      World.refused(
+          ErrorCode.PERMISSION,
+          w.apply(
+              new AccessCommand.Authenticated(
+                  BOB,
+                  new LogCommand.ClientCommand(id(ALICE), number, 1, new Command.CloseSession()))));
+    }
+    World.refused(ErrorCode.LEASE_LOST, send(BOB, new PosixCommand.CloseClientLease(lease)));
+    w.tables(t ->
+        assertThrows(
+            AshlarException.class,
+            () ->
+                SessionOwners.check(t, BOB, new PosixRequest.AwaitRecalls(lease, new long[0], 0))));
+    PosixCommand.LockKey key = new PosixCommand.LockKey(secret, true, 0);
+    denied(
+        ALICE,
+        new PosixCommand.SetLocks(lease, key, 0, List.of(new PosixCommand.LockRange(0, 1, false))));
+    assertNull(
+        ((PosixReply.Granted) ok(ALICE, new PosixCommand.SetLocks(lease, key, 0, List.of())))
+            .attr());
+    World.refused(
+        ErrorCode.SESSION_EXPIRED, send(new Caller("alice", 1000, 100, "/tmp", ""), chmod(tmp, 0)));
+    ok(ALICE, new Command.CloseSession());
+    assertEquals(CALLERS.size() - 1, w.rows(Table.SESSION_OWNERS.key()));
+  }
+
+  @Test
+  void deletedFilesKeepTheirPermissionsUntilTheyArePurged() {
+    long file = w.file(app, "f", 1, GROUP);
+    ok(ROOT, new Command.Unlink(app, "f"));
+    ok(ROOT, new Command.Unlink(vault, "secret"));
+    ok(ROOT, new Command.Rmdir(srv, "app2"));
+    for (Caller caller : List.of(ALICE, APP)) {
+      assertEquals(
+          List.of(true, false),
+          w.tables(t -> Stream.of(file, secret).map(new Permissions(t, caller)::mayRead).toList()));
+    }
+    w.apply(new ContentLogCommand.PurgeFiles(new long[] {file, secret}));
+    assertEquals(0, w.rows(Table.TOMBSTONES.key()));
+  }
+
+  @Test
+  void randomCommandsOfEveryTypeLeaveHiddenFilesUntouched() {
+    Supplier<List<Object>> hidden =
+        () -> List.of(attr(secret), attr(vault), attr(srv), firstChunk(secret));
+    List<Object> before = hidden.get();
+    RandomRecords random =
+        new RandomRecords(
+            22,
+            0L,
+            Attr.ROOT,
+            tmp,
+            srv,
+            app,
+            vault,
+            secret,
+            secret + 1,
+            secret + 2,
+            "secret",
+            "app",
+            "app2",
+            "srv",
+            "",
+            "..");
+    for (int round = 0; round < 300; round++) {
+      Caller caller = CALLERS.get(1 + round % 4);
+      for (Class<?> type : RandomRecords.members(Command.class)) {
+        w.nowNs++;
+        if (type != Command.CloseSession.class) {
+          send(caller, (Command) random.record(type));
+        }
+        assertEquals(before, hidden.get(), type.getSimpleName());
+        assertNull(w.tables(t -> t.lease(secret)));
+      }
+    }
+  }
+
+  private static long id(Caller caller) {
+    return caller.name().hashCode();
+  }
+
+  private Message send(Caller caller, Command command) {
+    seq++;
+    return w.apply(
+        new AccessCommand.Authenticated(
+            caller, new LogCommand.ClientCommand(id(caller), seq, seq, command)));
+  }
+
+  private Message ok(Caller caller, Command command) {
+    Message reply = send(caller, command);
+    assertFalse(reply instanceof ErrorReply, reply::toString);
+    return reply;
+  }
+
+  private void denied(Caller caller, Command command) {
+    World.refused(ErrorCode.PERMISSION, send(caller, command));
+  }
+
+  private Message query(Caller caller, MasterRequest request) {
+    try (ReadTxn txn = w.store.read()) {
+      return new QueryGuard(txn, caller).answer(request);
+    } catch (Refusal refusal) {
+      return refusal.reply();
+    } catch (AshlarException e) {
+      return new ErrorReply(e.code(), e.getMessage());
+    }
+  }
+
+  private List<String> list(Caller caller, long directory) {
+    return ((MasterReply.Entries) query(caller, new MasterRequest.ReadDir(directory, "", 99)))
+        .entries().stream().map(MasterReply.Entry::name).toList();
+  }
+
+  private Attr attr(long inode) {
+    return w.query(q -> q.attr(inode));
+  }
+
+  private long firstChunk(long inode) {
+    long version = attr(inode).version();
+    return w.tables(t -> new ExtentView(t).page(inode, version, 0, 1, 1))
+        .extents()
+        .getFirst()
+        .chunk();
+  }
+
+  private MasterReply.Opened stage(Caller caller) {
+    return World.opened(ok(caller, new Command.Stage(0, 0666, 0, 0, "", 1, new long[] {GROUP})));
+  }
+
+  private long mkdir(Caller caller, long parent, String name, int mode) {
+    return World.attr(ok(caller, new Command.Mkdir(parent, name, mode, 0, 0))).inode();
+  }
+
+  private long mknod(Caller caller, long parent, String name, int mode) {
+    return World.attr(ok(caller, new Command.Mknod(parent, name, mode, 0, 0, ""))).inode();
+  }
+
+  private static Command chmod(long inode, int mode) {
+    return new Command.SetAttr(inode, Command.SetAttr.MODE, mode, 0, 0, 0, 0);
+  }
+
+  private static Command xattr(long inode, String name) {
+    return new Command.SetXattr(inode, name, new byte[1], false, false);
+  }
+
+  private static Command rename(long parent, String name, long newParent, String newName) {
+    return new Command.Rename(parent, name, newParent, newName, false, false);
+  }
+}

@@ -1,0 +1,131 @@
+package dev.ashlar.protocol.access;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.testing.RandomRecords;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+
+/** Walks every message and command against every kind of identity. */
+class RoleTableTest {
+  private static final PeerIdentity HOST = PeerIdentity.of("host", IdentityRole.CLIENT);
+
+  // Each list states all that an identity may send, independently of the table.
+  private static final String ANY =
+      "GetStatus GetFeatures GetRevocations ReportBad ReadBlock StatBlock GetServerState ";
+  private static final String READ =
+      ANY
+          + """
+          Resolve Lookup GetAttr ReadDir ReadLink GetXattr ListXattrs StatFs GetHealth OpenExtents
+          GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
+          StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
+          OpenClientLease CloseClientLease DropHolds HoldFile SetLocks
+          """;
+  private static final String WRITE =
+      """
+      WriteBlock SealBlock Mkdir Create Stage AcquireLease Allocate Commit ReleaseLease Truncate
+      Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
+      AllocateChunks StageEdits CommitExtents CloneRange Relocate SetFilePolicy MakeSpecial
+      CreateHeld CommitSmallFiles
+      """;
+  private static final String SCAN =
+      """
+      GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
+      GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
+      GetState ListBlocks GetActivity
+      """;
+
+  @Test
+  void clients() {
+    assertAllows(HOST, READ + WRITE + SCAN);
+    assertAllows(HOST.withReadOnly(true), READ + SCAN);
+    for (PeerIdentity limited :
+        List.of(HOST.withUser(7, 7), HOST.withPath("/a"), HOST.withVolume("v"))) {
+      assertAllows(limited, READ + WRITE);
+      assertAllows(limited.withReadOnly(true), READ);
+    }
+  }
+
+  @Test
+  void admins() {
+    assertAllows(
+        PeerIdentity.of("a", IdentityRole.ADMIN),
+        READ + WRITE + SCAN + "Administer Upgrade Start Accept Purge ReadBackup Revoke GetConsole");
+  }
+
+  @Test
+  void servers() {
+    assertAllows(PeerIdentity.of("m", IdentityRole.MASTER), READ + WRITE + SCAN + "Introduce Join");
+    assertAllows(
+        PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
+        ANY + "Heartbeat BlockDigests BlockReport Locate ReportTraffic");
+  }
+
+  @Test
+  void everyRequestIsListedAndNoReplyIs() {
+    for (Message m : samples()) {
+      assertEquals(
+          m instanceof MasterRequest || m instanceof ChunkRequest,
+          RoleTable.required(m) != Privilege.NONE,
+          name(m));
+    }
+  }
+
+  @Test
+  void leasesAndExclusiveLocksCountAsWriting() {
+    for (Command command :
+        List.of(
+            new PosixCommand.HoldFile(
+                new PosixCommand.Hold(1, 1), 2, PosixCommand.LeaseWish.IF_FREE, 0, new long[0]),
+            new PosixCommand.SetLocks(
+                1,
+                new PosixCommand.LockKey(2, true, 0),
+                0,
+                List.of(new PosixCommand.LockRange(0, 1, true))))) {
+      assertEquals(
+          Privilege.WRITE_FILES, RoleTable.required(new MasterRequest.Submit(1, 1, 1, command)));
+    }
+  }
+
+  private static void assertAllows(PeerIdentity peer, String expected) {
+    Set<String> allowed = new TreeSet<>();
+    for (Message message : samples()) {
+      try {
+        RoleTable.check(peer, message);
+        allowed.add(name(message));
+      } catch (AshlarException e) {
+        assertEquals(ErrorCode.PERMISSION, e.code());
+      }
+    }
+    assertEquals(new TreeSet<>(List.of(expected.strip().split("\\s+"))), allowed, peer.toString());
+  }
+
+  private static String name(Message m) {
+    return (m instanceof MasterRequest.Submit s ? s.command() : m).getClass().getSimpleName();
+  }
+
+  private static List<Message> samples() {
+    RandomRecords random = new RandomRecords(22);
+    List<Message> samples = new ArrayList<>();
+    RandomRecords.members(Message.class)
+        .forEach(type -> samples.add((Message) random.record(type)));
+    for (int i = 0; i < 30; i++) { // the privilege of some commands depends on their fields
+      RandomRecords.members(Command.class)
+          .forEach(type ->
+              samples.add(new MasterRequest.Submit(1, 1, 1, (Command) random.record(type))));
+    }
+    return samples;
+  }
+}
