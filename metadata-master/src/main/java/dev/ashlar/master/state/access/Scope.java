@@ -16,8 +16,8 @@ record Scope(Caller caller) {
     return !caller.path().isEmpty() && isWithin(caller.path(), path);
   }
 
-  boolean leadsToVolume(String path) {
-    return !caller.volume().isEmpty() && isWithin(VolumeFiles.DIRECTORY, path);
+  boolean leadsToVolume(String directory) {
+    return !caller.volume().isEmpty() && isWithin(VolumeFiles.DIRECTORY, directory);
   }
 
   boolean isVolumeDirectory(String path) {
