@@ -12,6 +12,7 @@
     <module>testing</module>
     <module>erasure</module>
     <module>protocol</module>
+    <module>pki</module>
     <module>metadata-master</module>
     <module>chunk-server</module>
     <module>client</module>
@@ -53,6 +54,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>6.1.3</version><type>pom</type><scope>import</scope></dependency>
@@ -63,6 +65,7 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>${slf4j.version}</version></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><version>${slf4j.version}</version></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId><version>2.23.0</version></dependency>
+    <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId><version>1.87</version></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.11.0</version></dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><version>1.5.0</version></dependency>
     <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId><version>${jmh.version}</version></dependency>

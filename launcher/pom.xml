@@ -10,6 +10,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>

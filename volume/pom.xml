@@ -7,6 +7,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

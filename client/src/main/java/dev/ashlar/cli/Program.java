@@ -99,7 +99,7 @@ public final class Program {
         && !arguments.getFirst().equals("-")) {
       String option = arguments.removeFirst();
       leading.add(option);
-      if (option.equals("--cluster") && !arguments.isEmpty()) {
+      if ((option.equals("--cluster") || option.equals("--credentials")) && !arguments.isEmpty()) {
         leading.add(arguments.removeFirst());
       }
     }
@@ -163,6 +163,7 @@ public final class Program {
     out.println();
     out.println(
         "Set the cluster address with --cluster HOST:PORT,... or ASHLAR_CLUSTER (default 127.0.0.1:7420).");
+    out.println("A secure cluster also needs --credentials DIR or ASHLAR_CREDENTIALS.");
     out.println(
         "'"
             + NAME
@@ -207,6 +208,9 @@ public final class Program {
     for (Option o : command.options().getOptions()) {
       options.addOption((Option) o.clone()); // commons-cli keeps parsed values inside
     }
+    if (!options.hasLongOption("credentials")) { // so that a script can pass it to every command
+      options.addOption(null, "credentials", true, "");
+    }
     try {
       CommandLine line =
           DefaultParser.builder()
@@ -215,7 +219,8 @@ public final class Program {
               .parse(options, arguments.toArray(String[]::new));
       Set<String> seen = new HashSet<>();
       for (Option o : line.getOptions()) {
-        if (o.hasArg() && !o.hasArgs() && !seen.add(o.getKey())) {
+        boolean repeatable = o.hasArgs() || List.class.equals(o.getType());
+        if (o.hasArg() && !repeatable && !seen.add(o.getKey())) {
           throw new UsageException(HelpPage.flag(o) + " was given twice");
         }
       }

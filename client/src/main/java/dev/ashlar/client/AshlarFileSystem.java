@@ -49,6 +49,7 @@ import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.protocol.security.Credentials;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
@@ -62,6 +63,7 @@ import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster as a file system. Thread-safe; every call blocks its own thread (virtual ones are
@@ -75,8 +77,10 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final ClientConfig config;
   private final MasterClient masters;
   private final Packer packer;
+  private final @Nullable Credentials credentials;
 
-  private AshlarFileSystem(ClientServices services) {
+  private AshlarFileSystem(ClientServices services, @Nullable Credentials credentials) {
+    this.credentials = credentials;
     this.services = services;
     this.config = services.config();
     this.masters = services.masters();
@@ -85,14 +89,27 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /**
    * A client of the cluster. Nothing is sent yet: a wrong address shows with the first operation.
+   * Uses the credentials that the environment variable ASHLAR_CREDENTIALS names, if it is set.
    */
   public static AshlarFileSystem connect(ClientConfig config) throws AshlarException {
+    return connect(config, Credentials.fromEnvironment().orElse(null));
+  }
+
+  /**
+   * A client with explicit credentials. Their uid and gid, if any, replace those of the
+   * configuration.
+   *
+   * @param credentials null for a cluster without TLS
+   */
+  public static AshlarFileSystem connect(ClientConfig config, @Nullable Credentials credentials)
+      throws AshlarException {
     return connect(
-        config,
+        config.withOwnerOf(credentials),
         RealWorld.INSTANCE,
         hostName(),
-        new RpcTransport("client-to-master", Role.MASTER),
-        new RpcTransport("client-to-chunk-server", Role.CHUNK_SERVER));
+        new RpcTransport("client-to-master", Role.MASTER, credentials),
+        new RpcTransport("client-to-chunk-server", Role.CHUNK_SERVER, credentials),
+        credentials);
   }
 
   /** With another network, which its owner closes, in another world. */
@@ -100,12 +117,17 @@ public final class AshlarFileSystem implements AutoCloseable {
       ClientConfig config, World world, RpcSender toMasters, RpcSender toServers)
       throws AshlarException {
     return connect(
-        config, world, "client", new RpcTransport(toMasters), new RpcTransport(toServers));
+        config, world, "client", new RpcTransport(toMasters), new RpcTransport(toServers), null);
   }
 
   /** With transports that the file system closes. */
   private static AshlarFileSystem connect(
-      ClientConfig config, World world, String host, Transport toMasters, Transport toServers)
+      ClientConfig config,
+      World world,
+      String host,
+      Transport toMasters,
+      Transport toServers,
+      @Nullable Credentials credentials)
       throws AshlarException {
     MasterClient masters =
         new MasterClient(
@@ -130,7 +152,13 @@ public final class AshlarFileSystem implements AutoCloseable {
             new ServerHealth(world::nanoTime),
             new HedgeBudget(config.hedgeShare()),
             new KeepAlive(world, masters, KEEP_ALIVE),
-            new Counters()));
+            new Counters()),
+        credentials);
+  }
+
+  /** The credentials of this client; null without TLS. */
+  public @Nullable Credentials credentials() {
+    return credentials;
   }
 
   private static String hostName() {

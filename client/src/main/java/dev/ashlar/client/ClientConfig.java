@@ -3,12 +3,16 @@ package dev.ashlar.client;
 import dev.ashlar.client.internal.write.Packer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.PeerIdentity;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How a client finds its cluster and what it may use.
@@ -172,6 +176,16 @@ public record ClientConfig(
         newGid,
         packBytes,
         packFiles);
+  }
+
+  /** With the uid and gid of the credentials, if they have them. */
+  public ClientConfig withOwnerOf(@Nullable Credentials credentials) {
+    if (credentials == null) {
+      return this;
+    }
+    PeerIdentity own = credentials.identity();
+    return withOwner(
+        Objects.requireNonNullElse(own.uid(), uid), Objects.requireNonNullElse(own.gid(), gid));
   }
 
   public ClientConfig withPacking(int bytes, int files) {

@@ -3,12 +3,15 @@ package dev.ashlar.launcher;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
+import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.security.Credentials;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,26 +29,27 @@ final class BackgroundCompaction implements AutoCloseable {
 
   private final MasterServer master;
   private final String address;
+  private final @Nullable Credentials credentials;
   private final Duration every;
   private final CountDownLatch closed = new CountDownLatch(1);
   private final Thread thread;
 
-  private BackgroundCompaction(MasterServer master, String name, String address, Duration every) {
+  private BackgroundCompaction(MasterServer master, MasterConfig config, Duration every) {
     this.master = master;
-    this.address = address;
+    this.address = config.clientAddress();
+    this.credentials = config.credentials();
     this.every = every;
-    this.thread = Thread.ofPlatform().daemon().name(name + "-compactor").unstarted(this::run);
+    this.thread =
+        Thread.ofPlatform().daemon().name(config.name() + "-compactor").unstarted(this::run);
   }
 
   /**
    * Starts the thread.
    *
-   * @param address where clients reach the master
    * @param every the pause between rounds
    */
-  static BackgroundCompaction start(
-      MasterServer master, String name, String address, Duration every) {
-    BackgroundCompaction compaction = new BackgroundCompaction(master, name, address, every);
+  static BackgroundCompaction start(MasterServer master, MasterConfig config, Duration every) {
+    BackgroundCompaction compaction = new BackgroundCompaction(master, config, every);
     compaction.thread.start();
     return compaction;
   }
@@ -71,7 +75,7 @@ final class BackgroundCompaction implements AutoCloseable {
         ClientConfig.of(List.of(address, address)) // twice: no neighboring ports are tried
             .withMemoryBytes(Compactor.MEMORY_BYTES)
             .withMasterDeadline(Duration.ofSeconds(10));
-    try (AshlarFileSystem files = AshlarFileSystem.connect(config)) {
+    try (AshlarFileSystem files = AshlarFileSystem.connect(config, credentials)) {
       Compactor compactor = new Compactor(files, every.multipliedBy(SETTLED_AFTER));
       long skipped = 0;
       do {

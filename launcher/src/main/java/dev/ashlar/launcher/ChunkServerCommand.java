@@ -10,6 +10,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.config.Addresses;
 import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.LinkedHashSet;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** chunk-server: one server with its disks, in the foreground. */
 final class ChunkServerCommand implements CliCommand {
@@ -119,13 +122,15 @@ final class ChunkServerCommand implements CliCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     ChunkServerConfig config = config(a);
+    Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
     String what = "Chunk server " + config.name();
-    return Serving.serve(a, what, () -> start(config, what));
+    return Serving.serve(a, what, () -> start(config, credentials, what));
   }
 
-  private static AutoCloseable start(ChunkServerConfig config, String what) throws IOException {
+  private static AutoCloseable start(
+      ChunkServerConfig config, @Nullable Credentials credentials, String what) throws IOException {
     try {
-      return ChunkServer.start(config);
+      return ChunkServer.start(config, credentials);
     } catch (IOException e) {
       throw Serving.explained(
           what, config.bind().getHostString() + ":" + config.bind().getPort(), e);

@@ -28,6 +28,14 @@ record ClusterDirectory(Path root) {
     return root.resolve("pids").resolve(name);
   }
 
+  Path ca() {
+    return root.resolve("ca");
+  }
+
+  Path credentials(String name) {
+    return root.resolve("credentials").resolve(name);
+  }
+
   Path pids() {
     return root.resolve("pids");
   }

@@ -30,6 +30,7 @@ import java.util.stream.IntStream;
  * @param each what all chunk servers share
  * @param formed whether the masters were all up once: from then on a master with an empty directory
  *     is one that lost its vote
+ * @param secure whether all connections use mutual TLS
  */
 record ClusterSettings(
     List<String> masterNames,
@@ -40,7 +41,8 @@ record ClusterSettings(
     boolean processes,
     Duration downAfter,
     ServerSettings each,
-    boolean formed) {
+    boolean formed,
+    boolean secure) {
   static final int PORTS_FOR_MASTERS = 10;
   static final int MAX_MASTERS = 5;
   static final int MAX_SERVERS = 200;
@@ -109,7 +111,7 @@ record ClusterSettings(
 
   ClusterSettings withFormed() {
     return new ClusterSettings(
-        masterNames, servers, disks, policy, port, processes, downAfter, each, true);
+        masterNames, servers, disks, policy, port, processes, downAfter, each, true, secure);
   }
 
   /**
@@ -126,7 +128,7 @@ record ClusterSettings(
     List<String> names = new ArrayList<>(masterNames);
     names.set(index - 1, "master-" + (last + 1));
     return new ClusterSettings(
-        names, servers, disks, policy, port, processes, downAfter, each, formed);
+        names, servers, disks, policy, port, processes, downAfter, each, formed, secure);
   }
 
   /** The policy must fit on the disks. */
@@ -167,7 +169,8 @@ record ClusterSettings(
           Boolean.parseBoolean(need(p, "processes")),
           Durations.parse(need(p, "down-after")),
           ServerSettings.load(p),
-          Boolean.parseBoolean(need(p, "formed")));
+          Boolean.parseBoolean(need(p, "formed")),
+          !p.getProperty("secure", "false").strip().equals("false"));
     } catch (IllegalArgumentException | CharacterCodingException e) {
       throw new FailedException(
           file
@@ -207,6 +210,7 @@ record ClusterSettings(
     p.setProperty("down-after", Durations.exact(downAfter));
     each.store(p);
     p.setProperty("formed", "" + formed);
+    p.setProperty("secure", "" + secure);
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
     try (Writer writer = Files.newBufferedWriter(fresh)) {
       p.store(writer, "A local Ashlar cluster. Read by 'up' and 'down'.");

@@ -88,7 +88,7 @@ final class Demo {
   }
 
   private void story() throws IOException, InterruptedException {
-    long t = begin("start the cluster");
+    long t = begin("start the cluster" + (cluster.settings().secure() ? " with mutual TLS" : ""));
     CompletableFuture<Truth> gathering = gather();
     cluster.up();
     Truth truth = await(gathering);

@@ -37,7 +37,7 @@ final class DemoCluster {
   private final ClusterDirectory directory;
   private final ClusterSettings settings;
 
-  DemoCluster(Path dir, boolean keep) throws IOException {
+  DemoCluster(Path dir, boolean keep, boolean secure) throws IOException {
     this.dir = dir;
     this.keep = keep;
     directory = new ClusterDirectory(dir.resolve("cluster"));
@@ -52,7 +52,8 @@ final class DemoCluster {
             true,
             DOWN_AFTER,
             ServerSettings.DEFAULT,
-            false);
+            false,
+            secure);
   }
 
   Path dir() {
@@ -68,7 +69,9 @@ final class DemoCluster {
   }
 
   AshlarFileSystem connect() throws IOException {
-    return AshlarFileSystem.connect(ClientConfig.of(settings.masterAddresses()));
+    return AshlarFileSystem.connect(
+        ClientConfig.of(settings.masterAddresses()),
+        new LocalCredentials(directory, settings).admin());
   }
 
   /**

@@ -27,7 +27,7 @@ final class DemoCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[--keep]";
+    return "[--keep] [--secure]";
   }
 
   @Override
@@ -43,7 +43,8 @@ final class DemoCommand implements CliCommand {
     return new Options()
         .addOption(
             ServerArguments.flag(
-                "keep", "leave the cluster and its directory as they are at the end"));
+                "keep", "leave the cluster and its directory as they are at the end"))
+        .addOption(ServerArguments.flag("secure", "use mutual TLS on every connection"));
   }
 
   @Override
@@ -62,7 +63,7 @@ final class DemoCommand implements CliCommand {
               + dir.getParent()
               + ": free some space, or choose another directory with ASHLAR_JAVA_OPTS=-Djava.io.tmpdir=DIR");
     }
-    DemoCluster cluster = new DemoCluster(dir, in.has("keep"));
+    DemoCluster cluster = new DemoCluster(dir, in.has("keep"), in.has("secure"));
     Thread cleaner = Thread.ofPlatform().name("clean-up").unstarted(cluster::clean);
     Runtime.getRuntime().addShutdownHook(cleaner);
     boolean good = new Demo(cluster, in.terminal()).play();

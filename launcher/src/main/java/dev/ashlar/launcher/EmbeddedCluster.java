@@ -7,6 +7,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -104,8 +105,9 @@ final class EmbeddedCluster implements AutoCloseable {
             formed,
             alone);
       }
-      ChunkServerCommand command = new ChunkServerCommand();
-      return ChunkServer.start(ChunkServerCommand.config(arguments(command, arguments, terminal)));
+      ServerArguments a = arguments(new ChunkServerCommand(), arguments, terminal);
+      return ChunkServer.start(
+          ChunkServerCommand.config(a), a.credentials(IdentityRole.CHUNK_SERVER));
     } catch (UsageException e) {
       throw new IllegalStateException("Generated invalid arguments for " + m.name(), e);
     }

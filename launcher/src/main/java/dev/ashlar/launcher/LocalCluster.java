@@ -69,6 +69,15 @@ final class LocalCluster {
               + dirFlag()
               + "' first");
     }
+    if (settings.secure()
+        && !running.isEmpty()
+        && !ClusterSettings.load(directory.settings()).secure()) {
+      throw new FailedException(
+          "The cluster is running without TLS: stop it with 'bin/ashlar down"
+              + dirFlag()
+              + "' before using --secure");
+    }
+    credentials().provide();
     List<Members.Member> missing =
         oneProcess
             ? List.of()
@@ -126,6 +135,10 @@ final class LocalCluster {
     return started;
   }
 
+  private LocalCredentials credentials() {
+    return new LocalCredentials(directory, settings);
+  }
+
   private Members members() {
     return new Members(directory, settings);
   }
@@ -151,6 +164,7 @@ final class LocalCluster {
       for (int i : wiped) {
         String old = settings.masterNames().get(i - 1);
         settings = settings.withNewMaster(i);
+        credentials().provide();
         processes.putAll(replaced(i, old));
         settings.store(directory.settings());
       }
@@ -171,7 +185,7 @@ final class LocalCluster {
     boolean taken = false;
     try {
       launch(List.of(members().joining(index)), fresh);
-      MasterDirectories.replace(settings, index, old, () -> dead(fresh));
+      MasterDirectories.replace(settings, credentials().admin(), index, old, () -> dead(fresh));
       taken = true;
       return fresh;
     } finally {
@@ -187,7 +201,7 @@ final class LocalCluster {
    */
   private void ready(Map<String, Process> processes) throws IOException, InterruptedException {
     try {
-      Readiness.await(settings, () -> dead(processes));
+      Readiness.await(settings, credentials().admin(), () -> dead(processes));
     } catch (FailedException e) {
       boolean gone =
           !processes.isEmpty() && processes.values().stream().noneMatch(Process::isAlive);
@@ -309,7 +323,8 @@ final class LocalCluster {
         + (settings.disks() == 1 ? "" : " with " + plural(settings.disks(), "disk") + " each")
         + ", "
         + settings.policy()
-        + (settings.processes() ? ", separate processes" : ", one process");
+        + (settings.processes() ? ", separate processes" : ", one process")
+        + (settings.secure() ? ", mutual TLS" : "");
   }
 
   private static String plural(int n, String what) {
@@ -323,8 +338,19 @@ final class LocalCluster {
   }
 
   private void reach() {
-    terminal.out().println("  Use it:   bin/ashlar ls --cluster " + settings.address());
-    terminal.out().println("  or set:   export ASHLAR_CLUSTER=" + settings.address());
+    String admin = directory.credentials(LocalCredentials.ADMIN).toString();
+    terminal
+        .out()
+        .println(
+            "  Use it:   bin/ashlar ls --cluster "
+                + settings.address()
+                + (settings.secure() ? " --credentials " + admin : ""));
+    terminal
+        .out()
+        .println(
+            "  or set:   export ASHLAR_CLUSTER="
+                + settings.address()
+                + (settings.secure() ? " ASHLAR_CREDENTIALS=" + admin : ""));
     terminal.out().println("  Stop it:  bin/ashlar down" + dirFlag());
     terminal.out().flush();
   }

@@ -66,7 +66,11 @@ public final class Main {
     sections.add(
         new Program.Section(
             "Servers of a real cluster",
-            List.of(new MasterCommand(), new ChunkServerCommand(), new MetadataCommand())));
+            List.of(
+                new MasterCommand(),
+                new ChunkServerCommand(),
+                new MetadataCommand(),
+                new SecurityCommand())));
     sections.add(new Program.Section("Test Ashlar itself", ToolCommand.ALL));
     return new Program(sections, terminal, VERSION);
   }

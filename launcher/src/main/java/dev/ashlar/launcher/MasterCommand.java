@@ -13,6 +13,7 @@ import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -213,7 +214,8 @@ final class MasterCommand implements CliCommand {
           policy,
           timing(a),
           raftSettings(a),
-          placement(a));
+          placement(a),
+          a.credentials(IdentityRole.MASTER));
     } catch (IllegalArgumentException e) {
       throw a.invalid(e);
     }

@@ -4,6 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Masters of a local cluster whose directory was lost. What such a master had promised is lost, so
@@ -67,7 +69,12 @@ final class MasterDirectories {
    *
    * @param index of the master, from 1, with its new name in the settings
    */
-  static void replace(ClusterSettings settings, int index, String old, Supplier<String> dead)
+  static void replace(
+      ClusterSettings settings,
+      @Nullable Credentials credentials,
+      int index,
+      String old,
+      Supplier<String> dead)
       throws IOException, InterruptedException {
     List<String> others =
         IntStream.rangeClosed(1, settings.masters())
@@ -78,7 +85,8 @@ final class MasterDirectories {
     String client = ClusterSettings.HOST + ":" + settings.masterPort(index);
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(ClientConfig.of(others).withMasterDeadline(MASTER_PATIENCE))) {
+        AshlarFileSystem.connect(
+            ClientConfig.of(others).withMasterDeadline(MASTER_PATIENCE), credentials)) {
       while (true) {
         try {
           fs.administer(

@@ -50,6 +50,7 @@ record Members(ClusterDirectory directory, ClusterSettings settings) {
             settings.policy(),
             "--down-after",
             dev.ashlar.cli.Durations.exact(settings.downAfter())));
+    a.add(new LocalCredentials(directory, settings).flag(name));
     return new Member(name, true, List.of(settings.masterPort(i), settings.raftPort(i)), a);
   }
 
@@ -92,6 +93,7 @@ record Members(ClusterDirectory directory, ClusterSettings settings) {
         IntStream.rangeClosed(1, settings.disks())
             .mapToObj(disk -> directory.disk(name, disk))
             .toList();
+    a.add(new LocalCredentials(directory, settings).flag(name));
     a.addAll(settings.each().arguments(disks));
     return new Member(name, false, List.of(settings.serverPort(i)), a);
   }

@@ -6,6 +6,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.mount.AshlarMount;
@@ -103,7 +104,9 @@ final class MountCommand implements CliCommand {
     } else {
       Logs.toStandardError();
     }
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(config.withMasterDeadline(timeout));
+    try (AshlarFileSystem fs =
+            AshlarFileSystem.connect(
+                config.withMasterDeadline(timeout), CredentialsOption.load(in));
         AshlarMount mount = AshlarMount.start(fs, remote, target, options)) {
       ShutdownHook.onStop(() -> stop(mount, fs));
       ShutdownHook.install();
@@ -177,8 +180,10 @@ final class MountCommand implements CliCommand {
     List<String> arguments =
         new ArrayList<>(
             List.of("mount", target.toString(), "--foreground", "--log=" + logFile(in, target)));
+    // The new process has another working directory.
+    arguments.add("--credentials=" + Objects.toString(CredentialsOption.directory(in), ""));
     for (Option option : in.line().getOptions()) {
-      if (!option.getLongOpt().equals("log")) {
+      if (!Set.of("log", CredentialsOption.NAME).contains(option.getLongOpt())) {
         arguments.add(
             "--" + option.getLongOpt() + (option.hasArg() ? "=" + option.getValue() : ""));
       }

@@ -8,8 +8,10 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.nbd.Exports;
 import dev.ashlar.volume.nbd.NbdServer;
@@ -24,6 +26,7 @@ import java.time.Duration;
 import java.util.List;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,7 +57,8 @@ final class NbdCommand implements CliCommand {
     return """
     Exports each volume as NAME and each snapshot, read-only, as NAME@SNAP. Runs in the foreground
     and stores nothing locally. One gateway writes a volume at a time; another can take over about
-    15 seconds after it dies. There is no authentication or TLS: listen on a trusted network only.
+    15 seconds after it dies. With --credentials, NBD clients need TLS and a certificate of the
+        cluster. Without them there is no authentication.
     """;
   }
 
@@ -63,6 +67,11 @@ final class NbdCommand implements CliCommand {
     return Connection.options()
         .addOption(value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
         .addOption(value("socket", "PATH", "listen on a Unix socket instead"))
+        .addOption(
+            null,
+            "no-tls",
+            false,
+            "with --socket: rely on its file permissions instead of certificates")
         .addOption(
             null, "read-only", false, "refuse writes; serve each volume as it was when attached")
         .addOption(
@@ -96,16 +105,21 @@ final class NbdCommand implements CliCommand {
     String where = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
     long memory = memory(in);
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(Connection.config(in))) {
+    try (AshlarFileSystem fs =
+        AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in))) {
       String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
       Logs.toStandardError();
       VolumeExports exports = new VolumeExports(volumes, in.has("read-only"), memory);
-      NbdServer server = listen(address, where, exports);
+      Credentials tls = in.has("no-tls") ? null : fs.credentials();
+      NbdServer server = listen(address, where, exports, tls);
+      String scheme = tls == null ? "nbd" : "nbds";
       LOG.info(
           "Serving volumes at {}",
-          in.has("socket") ? "nbd+unix:///NAME?socket=" + where : "nbd://" + where + "/NAME");
+          in.has("socket")
+              ? scheme + "+unix:///NAME?socket=" + where
+              : scheme + "://" + where + "/NAME");
       Serving.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
     }
@@ -121,10 +135,11 @@ final class NbdCommand implements CliCommand {
     }
   }
 
-  private static NbdServer listen(SocketAddress address, String where, Exports exports)
+  private static NbdServer listen(
+      SocketAddress address, String where, Exports exports, @Nullable Credentials credentials)
       throws FailedException {
     try {
-      return NbdServer.start(address, exports, NbdServer.STALL_TIMEOUT);
+      return NbdServer.start(address, exports, NbdServer.STALL_TIMEOUT, credentials);
     } catch (IOException e) {
       throw new FailedException(
           "Cannot listen on "
@@ -143,6 +158,9 @@ final class NbdCommand implements CliCommand {
         throw new UsageException("Give either --listen HOST:PORT or --socket PATH");
       }
       return UnixDomainSocketAddress.of(socket);
+    }
+    if (in.has("no-tls")) {
+      throw new UsageException("--no-tls needs --socket: a TCP port would be open to all users");
     }
     String text = in.text("listen", DEFAULT_ADDRESS);
     int colon = text.lastIndexOf(':');

@@ -5,9 +5,11 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -15,6 +17,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Waits until a cluster can be used: a leader, every server there, and a placement group that takes
@@ -35,13 +38,15 @@ final class Readiness {
   /**
    * @param dead names a process that ended, or is empty: then waiting makes no sense
    */
-  static void await(ClusterSettings settings, Supplier<String> dead)
+  static void await(
+      ClusterSettings settings, @Nullable Credentials credentials, Supplier<String> dead)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     long deadline = start + PATIENCE.toNanos();
     try (AshlarFileSystem fs =
         AshlarFileSystem.connect(
-            ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_PATIENCE))) {
+            ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_PATIENCE),
+            credentials)) {
       int heldLooks = 0;
       while (true) {
         String missing = look(fs, settings, (System.nanoTime() - start) / 1_000_000);
@@ -69,10 +74,14 @@ final class Readiness {
     }
   }
 
-  private static String look(AshlarFileSystem fs, ClusterSettings settings, long elapsedMs) {
+  private static String look(AshlarFileSystem fs, ClusterSettings settings, long elapsedMs)
+      throws FailedException {
     try {
       return missing(fs.status(), settings, elapsedMs);
     } catch (AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION) {
+        throw new FailedException(e.getMessage(), e);
+      }
       return Program.explain(e);
     }
   }

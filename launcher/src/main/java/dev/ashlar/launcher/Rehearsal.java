@@ -72,6 +72,7 @@ final class Rehearsal implements AutoCloseable {
             false,
             UpCommand.DOWN_AFTER,
             ServerSettings.DEFAULT,
+            false,
             false);
     Logs.toFile(directory.log(LocalCluster.EMBEDDED), Serving.LOG_BYTES);
     Members members = new Members(directory, settings);
@@ -84,6 +85,7 @@ final class Rehearsal implements AutoCloseable {
     try (EmbeddedCluster _ = EmbeddedCluster.start(directory, others, false, terminal)) {
       Readiness.await(
           settings,
+          null,
           () -> masterProcess.isAlive() && serverProcess.isAlive() ? "" : "A server has ended");
       // The recorded master first follows, then leads.
       lead(members.masters().getLast(), settings, terminal);

@@ -16,9 +16,7 @@ record RunningMaster(MasterServer server, BackgroundCompaction compaction)
   static RunningMaster start(MasterConfig config, Duration repackEvery) throws IOException {
     try {
       MasterServer server = MasterServer.start(config);
-      return new RunningMaster(
-          server,
-          BackgroundCompaction.start(server, config.name(), config.clientAddress(), repackEvery));
+      return new RunningMaster(server, BackgroundCompaction.start(server, config, repackEvery));
     } catch (IOException e) {
       throw Serving.explained(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);

@@ -5,12 +5,16 @@ import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.launcher.config.Addresses;
 import dev.ashlar.launcher.config.ConfigFile;
 import dev.ashlar.launcher.config.LiteralDirectories;
 import dev.ashlar.launcher.config.PathSyntax;
 import dev.ashlar.launcher.config.Setting;
 import dev.ashlar.launcher.config.ValueSyntax;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -57,6 +61,7 @@ final class ServerArguments {
                 "FILE",
                 "file of KEY=VALUE lines, with these flags as keys; flags override it"))
         .addOption(flag(CHECK_CONFIG, "print the effective settings and exit without starting"))
+        .addOption(CredentialsOption.option())
         .addOption(option(PID_FILE, "FILE", "write the process id to this file"))
         .addOption(
             option(LOG, "FILE", "log file, rotated to FILE.1 at 8 MiB (default: standard error)"));
@@ -214,6 +219,28 @@ final class ServerArguments {
   @Nullable Path path(String key) throws UsageException {
     Setting setting = optional(key);
     return setting == null ? null : Path.of(show(key, paths.path(setting).toString()));
+  }
+
+  /** The credentials that the flag, the file or the environment names, in that order. */
+  @Nullable Credentials credentials(IdentityRole role) throws UsageException {
+    String key = CredentialsOption.NAME;
+    Path directory;
+    if (!lines(key).isEmpty()) {
+      directory = paths.path(required(key)); // an empty line must not turn security off
+    } else {
+      directory = in.has(key) ? path(key) : CredentialsOption.directory(in);
+    }
+    if (directory == null) {
+      return null;
+    }
+    show(key, directory.toString());
+    try {
+      Credentials credentials = Credentials.load(directory);
+      credentials.require(role);
+      return credentials;
+    } catch (AshlarException e) {
+      throw new UsageException(e.getMessage(), e);
+    }
   }
 
   /** A master's required data directory. */

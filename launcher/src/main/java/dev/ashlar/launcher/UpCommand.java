@@ -5,6 +5,7 @@ import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;
@@ -33,7 +34,7 @@ final class UpCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--detach]";
+    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--detach]";
   }
 
   @Override
@@ -45,6 +46,8 @@ final class UpCommand implements CliCommand {
     settings are kept in D, so a later 'up' needs only --dir.
     If some servers are already running, only the missing ones are started. --servers and --disks can be
     increased later. Other chunk server settings apply to each server when it next starts.
+        --secure creates a CA in D/ca and credentials in D/credentials, and stays on for later starts.
+        Each 'up' renews the certificates that expire within 90 days.
     """;
   }
 
@@ -87,6 +90,9 @@ final class UpCommand implements CliCommand {
             .addOption(ServerArguments.flag("processes", "run each server in a separate process"))
             .addOption(
                 ServerArguments.flag(
+                    "secure", "require mutual TLS; an administrator is in D/credentials/admin"))
+            .addOption(
+                ServerArguments.flag(
                     "detach", "run in the background; return when the cluster is ready"));
     ServerSettings.addTo(options);
     return options;
@@ -119,6 +125,9 @@ final class UpCommand implements CliCommand {
       ClusterSettings settings =
           known ? merged(ClusterSettings.load(directory.settings()), asked, in) : asked;
       settings.check();
+      if (!settings.secure() && !in.text(CredentialsOption.NAME, "").isEmpty()) {
+        throw new UsageException("A local cluster creates its own credentials: use --secure");
+      }
       cluster = new LocalCluster(directory, settings, in.terminal());
       started = cluster.start(in.has("detach"));
     }
@@ -148,7 +157,8 @@ final class UpCommand implements CliCommand {
         in.has("processes"),
         in.duration("down-after", DOWN_AFTER),
         ServerSettings.of(in),
-        false);
+        false,
+        in.has("secure"));
   }
 
   /** The kept settings, with what flags may still change. */
@@ -166,7 +176,8 @@ final class UpCommand implements CliCommand {
         kept.processes() || in.has("processes"),
         in.text("down-after") == null ? kept.downAfter() : asked.downAfter(),
         asked.each().over(kept.each()),
-        kept.formed());
+        kept.formed(),
+        kept.secure() || asked.secure());
   }
 
   private static void same(Invocation in, String flag, Object kept, Object asked)

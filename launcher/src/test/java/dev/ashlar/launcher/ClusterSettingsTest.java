@@ -30,6 +30,7 @@ class ClusterSettingsTest {
         true,
         Duration.ofSeconds(15),
         new ServerSettings(new TreeMap<>(Map.of("capacity", "2t"))),
+        false,
         false);
   }
 

@@ -242,6 +242,7 @@ class ServerArgumentsTest {
             true,
             UpCommand.DOWN_AFTER,
             each,
+            false,
             false);
     Members members = new Members(new ClusterDirectory(dir), settings);
     for (Members.Member m : members.all()) {

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
@@ -88,6 +89,12 @@ public final class ChunkServer implements AutoCloseable {
    */
   public static ChunkServer start(ChunkServerConfig config) throws IOException {
     return start(config, new RealOutside());
+  }
+
+  /** The same, with mutual TLS if there are credentials. */
+  public static ChunkServer start(ChunkServerConfig config, @Nullable Credentials credentials)
+      throws IOException {
+    return start(config, new RealOutside(credentials));
   }
 
   /** As {@link #start(ChunkServerConfig)}, with another network, other disks, other clocks. */

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.function.LongConsumer;
@@ -15,6 +16,11 @@ import org.jspecify.annotations.Nullable;
 /** All that a chunk server has to do with: clocks, network, disks. Thread-safe. */
 public interface Outside {
   World world();
+
+  /** The credentials of all connections; null without TLS. */
+  default @Nullable Credentials credentials() {
+    return null;
+  }
 
   /**
    * Takes requests from now on.

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcOptions;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcServer;
+import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -29,6 +30,21 @@ import org.jspecify.annotations.Nullable;
 
 /** Sockets and file systems. */
 final class RealOutside implements Outside {
+  private final @Nullable Credentials credentials;
+
+  RealOutside() {
+    this(null);
+  }
+
+  RealOutside(@Nullable Credentials credentials) {
+    this.credentials = credentials;
+  }
+
+  @Override
+  public @Nullable Credentials credentials() {
+    return credentials;
+  }
+
   @Override
   public World world() {
     return RealWorld.INSTANCE;
@@ -36,7 +52,7 @@ final class RealOutside implements Outside {
 
   @Override
   public Port listen(InetSocketAddress bind, String name, RpcHandler handler) throws IOException {
-    RpcServer server = RpcServer.start(bind, name, Role.CHUNK_SERVER, handler);
+    RpcServer server = RpcServer.start(bind, name, Role.CHUNK_SERVER, handler, credentials);
     return new Port() {
       @Override
       public InetSocketAddress address() {
@@ -59,12 +75,17 @@ final class RealOutside implements Outside {
   @Override
   public Sender masters(String name) {
     return sender(
-        new RpcClient(name, Role.MASTER, EventLoops.create("to-masters", 1), RpcOptions.DEFAULT));
+        new RpcClient(
+            name,
+            Role.MASTER,
+            EventLoops.create("to-masters", 1),
+            RpcOptions.DEFAULT,
+            credentials));
   }
 
   @Override
   public Sender servers(String name) {
-    return sender(new RpcClient(name, Role.CHUNK_SERVER));
+    return sender(new RpcClient(name, Role.CHUNK_SERVER, credentials));
   }
 
   private static Sender sender(RpcClient client) {

@@ -31,12 +31,13 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   private static final long TOKEN_RENEWAL_MS = 60_000;
 
   private final AshlarFileSystem fs;
-  private final RpcClient servers = new RpcClient("fsck", Role.CHUNK_SERVER);
+  private final RpcClient servers;
   private final StripeVerifier verifier = new StripeVerifier(this::read);
   private @Nullable BlockToken token;
 
   public ClusterFsck(AshlarFileSystem fs) {
     this.fs = fs;
+    servers = new RpcClient("fsck", Role.CHUNK_SERVER, fs.credentials());
   }
 
   /** One that is good for a while yet. */

@@ -27,7 +27,7 @@ public final class Connection implements AutoCloseable {
   private volatile Runnable beforeStop = () -> {};
 
   private Connection(ClientConfig config, Invocation in) throws IOException {
-    fs = AshlarFileSystem.connect(config);
+    fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
     stopHook = Thread.ofPlatform().name("close-session").unstarted(this::stop);
     Runtime.getRuntime().addShutdownHook(stopHook);
@@ -42,7 +42,8 @@ public final class Connection implements AutoCloseable {
                 .hasArg()
                 .argName("HOST:PORT,...")
                 .desc("master addresses (default: $" + VARIABLE + " or " + LOCAL + ")")
-                .get());
+                .get())
+        .addOption(CredentialsOption.option());
   }
 
   public static Connection open(Invocation in) throws UsageException, IOException {

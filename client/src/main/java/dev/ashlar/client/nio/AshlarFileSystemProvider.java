@@ -2,6 +2,7 @@ package dev.ashlar.client.nio;
 
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -37,6 +38,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link Path#of(URI)} connects on first use. To choose settings, first call {@link
  * FileSystems#newFileSystem(URI, Map)} with a {@link ClientConfig} under the key {@code "config"}.
+ * The key {@code "credentials"} takes {@link Credentials} or their directory; the default is the
+ * environment variable ASHLAR_CREDENTIALS.
  */
 public final class AshlarFileSystemProvider extends FileSystemProvider {
   private final Map<String, ClusterFileSystem> fileSystems = new HashMap<>();
@@ -69,14 +72,30 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
     if (fileSystems.containsKey(authority)) {
       throw new FileSystemAlreadyExistsException(uri.toString());
     }
-    Object setting = env.isEmpty() ? ClientConfig.of(authority) : env.get("config");
-    if (env.size() > 1 || !(setting instanceof ClientConfig config)) {
+    Object setting = env.containsKey("config") ? env.get("config") : ClientConfig.of(authority);
+    if (!Set.of("config", "credentials").containsAll(env.keySet())
+        || !(setting instanceof ClientConfig config)) {
       throw new IllegalArgumentException(
-          "The only setting is \"config\", a ClientConfig, but got " + env.keySet());
+          "The settings are \"config\", a ClientConfig, and \"credentials\", but got "
+              + env.keySet());
     }
-    ClusterFileSystem fs = new ClusterFileSystem(this, authority, config);
+    Credentials credentials = credentials(env.get("credentials"));
+    ClusterFileSystem fs =
+        new ClusterFileSystem(this, authority, config.withOwnerOf(credentials), credentials);
     fileSystems.put(authority, fs);
     return fs;
+  }
+
+  private static @Nullable Credentials credentials(@Nullable Object setting) throws IOException {
+    return switch (setting) {
+      case null -> Credentials.fromEnvironment().orElse(null);
+      case Credentials loaded -> loaded;
+      case Path directory -> Credentials.load(directory);
+      case String directory -> Credentials.load(Path.of(directory));
+      default ->
+          throw new IllegalArgumentException(
+              "The setting \"credentials\" must be Credentials, a Path or a String");
+    };
   }
 
   @Override

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedFileSystemException;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** One connection to a cluster. It owns the channels, streams and watch services opened on it. */
 final class ClusterFileSystem extends FileSystem {
@@ -30,11 +32,15 @@ final class ClusterFileSystem extends FileSystem {
   private final Set<Closeable> resources = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
-  ClusterFileSystem(AshlarFileSystemProvider provider, String authority, ClientConfig config)
+  ClusterFileSystem(
+      AshlarFileSystemProvider provider,
+      String authority,
+      ClientConfig config,
+      @Nullable Credentials credentials)
       throws IOException {
     this.provider = provider;
     this.authority = authority;
-    this.client = AshlarFileSystem.connect(config);
+    this.client = AshlarFileSystem.connect(config, credentials);
     this.posix = new PosixFileSystem(client);
     this.owner = new Owner(config.uid(), config.gid());
     this.locks = new ChannelLocks(posix.locks());

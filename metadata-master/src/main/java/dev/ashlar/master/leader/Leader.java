@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
+import dev.ashlar.master.health.SecurityChecks;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Placement;
@@ -24,6 +25,7 @@ import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -114,6 +116,11 @@ public final class Leader {
     health.register(_ -> rollback.healthReasons());
     admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
     health.register(admission::healthReasons);
+    health.register(_ ->
+        SecurityChecks.reasons(
+            config.credentials(),
+            () -> new Status(config, metadata).of(this),
+            Instant.ofEpochMilli(metadata.world().wallMs())));
     content = new ContentService(metadata, leases);
     contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);

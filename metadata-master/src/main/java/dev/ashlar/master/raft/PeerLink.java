@@ -1,10 +1,13 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.HandshakeLimit;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
+import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
@@ -14,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +34,8 @@ final class PeerLink implements Closeable {
   private final String address;
   private final String host;
   private final int port;
+  private final @Nullable Credentials credentials;
+  private final HandshakeLimit handshakes = PeerServer.newHandshakeLimit();
   private final Deque<Connection> idle = new ConcurrentLinkedDeque<>();
   private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean silent = new AtomicBoolean();
@@ -38,7 +44,9 @@ final class PeerLink implements Closeable {
   /** Used by one thread at a time; any may close it, which ends what that thread waits for. */
   private final class Connection {
     private final Socket socket = new Socket();
+    private final PeerSocket secured = new PeerSocket(socket, credentials);
     private final InputStream in;
+    private final OutputStream out;
     private volatile long deadlineNs;
     private volatile boolean ended;
 
@@ -48,9 +56,11 @@ final class PeerLink implements Closeable {
         socket.setKeepAlive(true);
         // By name each time: a master that moved is found again.
         socket.connect(new InetSocketAddress(host, port), CONNECT_MS);
+        Socket stream = secured.authenticate(true, handshakes);
         socket.setSoTimeout(CONNECT_MS);
-        PeerMessage.greet(socket.getOutputStream());
-        in = new BufferedInputStream(socket.getInputStream());
+        out = stream.getOutputStream();
+        PeerMessage.greet(out);
+        in = new BufferedInputStream(stream.getInputStream());
         PeerMessage.expectGreeting(in);
         socket.setSoTimeout(0);
       } catch (IOException e) {
@@ -60,7 +70,7 @@ final class PeerLink implements Closeable {
     }
 
     PeerMessage ask(byte kind, MessageLite question) throws IOException {
-      PeerMessage.write(socket.getOutputStream(), kind, question);
+      PeerMessage.write(out, kind, question);
       return PeerMessage.read(in);
     }
 
@@ -71,11 +81,7 @@ final class PeerLink implements Closeable {
     }
 
     void close() {
-      try {
-        socket.close();
-      } catch (IOException e) {
-        LOG.debug("A connection to master {} did not close cleanly: {}", peer, e.toString());
-      }
+      secured.close();
     }
   }
 
@@ -84,6 +90,11 @@ final class PeerLink implements Closeable {
    * @param address host:port
    */
   PeerLink(String peer, String address) {
+    this(peer, address, null);
+  }
+
+  PeerLink(String peer, String address, @Nullable Credentials credentials) {
+    this.credentials = credentials;
     this.peer = peer;
     this.address = address;
     int colon = address.lastIndexOf(':');
@@ -133,6 +144,10 @@ final class PeerLink implements Closeable {
   private PeerMessage answer(byte kind, MessageLite question, long deadlineNs) throws IOException {
     Connection c;
     while ((c = idle.poll()) != null) {
+      if (c.secured.isOutdated()) {
+        c.close();
+        continue;
+      }
       try {
         return ask(c, kind, question, deadlineNs);
       } catch (IOException e) {

@@ -55,7 +55,8 @@ record PeerMessage(byte kind, byte[] body) {
     }
     ByteBuffer greeting = ByteBuffer.wrap(bytes);
     if (greeting.getInt() != MAGIC) {
-      throw new IOException("The peer is not a master's Raft port");
+      throw new IOException(
+          "The peer is not a master's Raft port, or only one of the two masters has credentials");
     }
     short version = greeting.getShort();
     if (version != VERSION) {

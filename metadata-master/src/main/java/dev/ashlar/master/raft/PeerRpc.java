@@ -91,7 +91,7 @@ final class PeerRpc implements RaftServerRpc {
     this.raft = raft;
     this.type = type;
     this.self = self;
-    server = new PeerServer(self.name(), self.address(), this::answer);
+    server = new PeerServer(self.name(), self.address(), this::answer, self.credentials());
   }
 
   @Override
@@ -319,7 +319,7 @@ final class PeerRpc implements RaftServerRpc {
       }
       old.close();
     }
-    return new PeerLink(name, address);
+    return new PeerLink(name, address, self.credentials());
   }
 
   /** {@link PeerLink} connects anew by itself. */

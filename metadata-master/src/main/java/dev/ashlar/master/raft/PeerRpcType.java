@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
@@ -13,6 +14,7 @@ import org.apache.ratis.server.ServerFactory;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
+import org.jspecify.annotations.Nullable;
 
 /** Has the Raft library use {@link PeerRpc}. Made by the library, which knows it by its name. */
 public final class PeerRpcType implements RpcType {
@@ -30,7 +32,8 @@ public final class PeerRpcType implements RpcType {
       String name,
       InetSocketAddress address,
       Map<String, String> others,
-      ElectionTimeouts timeouts) {}
+      ElectionTimeouts timeouts,
+      @Nullable Credentials credentials) {}
 
   /** What the library hands on to {@link #newFactory}. */
   static Parameters of(Self self) {

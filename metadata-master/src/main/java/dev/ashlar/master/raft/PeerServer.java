@@ -1,5 +1,10 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
+import dev.ashlar.protocol.security.HandshakeLimit;
+import dev.ashlar.protocol.security.RefusalLog;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.EOFException;
@@ -35,6 +40,9 @@ final class PeerServer implements Closeable {
   private final String name;
   private final InetSocketAddress address;
   private final Answers answers;
+  private final @Nullable Credentials credentials;
+  private final HandshakeLimit handshakes = newHandshakeLimit();
+  private final RefusalLog refusals;
   private final ServerSocket socket;
   private final Set<Socket> connections = ConcurrentHashMap.newKeySet();
   private @Nullable Thread acceptor;
@@ -51,15 +59,29 @@ final class PeerServer implements Closeable {
 
   /** {@link #start} makes it listen. */
   PeerServer(String name, InetSocketAddress address, Answers answers) throws IOException {
+    this(name, address, answers, null);
+  }
+
+  PeerServer(
+      String name, InetSocketAddress address, Answers answers, @Nullable Credentials credentials)
+      throws IOException {
+    this.credentials = credentials;
+    refusals = new RefusalLog("The Raft port of " + name);
     this.name = name;
     this.address = address;
     this.answers = answers;
     socket = new ServerSocket();
   }
 
+  /** Leaves most connections to authenticated masters. */
+  static HandshakeLimit newHandshakeLimit() {
+    return new HandshakeLimit(CONNECTIONS / 4, Duration.ofMillis(GREETING_MS));
+  }
+
   void start() throws IOException {
     socket.setReuseAddress(true);
     socket.bind(address);
+    Exposure.warnIfOpen(name, address, credentials);
     acceptor = Thread.ofPlatform().name(name + "-raft-accept").daemon().start(this::accept);
   }
 
@@ -104,18 +126,21 @@ final class PeerServer implements Closeable {
   }
 
   private void serve(Socket connection) {
-    try (connection) {
+    try (PeerSocket secured = new PeerSocket(connection, credentials)) {
       connection.setTcpNoDelay(true);
       connection.setKeepAlive(true);
       connection.setSoTimeout(GREETING_MS);
-      OutputStream out = connection.getOutputStream();
-      InputStream in = new BufferedInputStream(connection.getInputStream());
+      Socket stream = secured.authenticate(false, handshakes);
+      OutputStream out = stream.getOutputStream();
+      InputStream in = new BufferedInputStream(stream.getInputStream());
       PeerMessage.greet(out);
       PeerMessage.expectGreeting(in);
       connection.setSoTimeout(SILENCE_MS);
-      while (!closed) {
+      while (!closed && !secured.isOutdated()) {
         answer(PeerMessage.read(in), out);
       }
+    } catch (AshlarException e) {
+      refusals.refused(connection.getInetAddress().getHostAddress(), e.getMessage());
     } catch (EOFException e) {
       LOG.debug("{}: a master ended its connection", name);
     } catch (IOException | RuntimeException e) {

@@ -1,10 +1,12 @@
 package dev.ashlar.master.raft;
 
 import dev.ashlar.master.raft.Replicator.Member;
+import dev.ashlar.protocol.security.Credentials;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Who this master is in Raft.
@@ -24,4 +26,17 @@ public record RaftSetup(
     String raftAddress,
     List<Member> members,
     Map<String, String> addresses,
-    RaftSettings settings) {}
+    RaftSettings settings,
+    @Nullable Credentials credentials) {
+  /** Without TLS. */
+  public RaftSetup(
+      String name,
+      UUID group,
+      Path dir,
+      String raftAddress,
+      List<Member> members,
+      Map<String, String> addresses,
+      RaftSettings settings) {
+    this(name, group, dir, raftAddress, members, addresses, settings, null);
+  }
+}

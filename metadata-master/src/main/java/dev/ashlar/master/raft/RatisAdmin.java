@@ -3,6 +3,7 @@ package dev.ashlar.master.raft;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,6 +24,7 @@ import org.apache.ratis.protocol.SetConfigurationRequest;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftServer;
+import org.jspecify.annotations.Nullable;
 
 /** Snapshot, transfer and membership, run locally on this master. Blocking; one call at a time. */
 final class RatisAdmin {
@@ -38,13 +40,19 @@ final class RatisAdmin {
   private final RaftServer.Division division;
   private final LogStateMachine machine;
   private final ReadLease lease;
+  private final @Nullable Credentials credentials;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
   private final Object snapshots = new Object();
   private volatile boolean transferring;
 
   RatisAdmin(
-      RaftServer server, RaftServer.Division division, LogStateMachine machine, ReadLease lease) {
+      RaftServer server,
+      RaftServer.Division division,
+      LogStateMachine machine,
+      ReadLease lease,
+      @Nullable Credentials credentials) {
+    this.credentials = credentials;
     this.server = server;
     this.division = division;
     this.machine = machine;
@@ -228,9 +236,10 @@ final class RatisAdmin {
    * Else a mistyped address would be asked for long, while nothing else can be changed. A master
    * that starts listens there a little later than for clients.
    */
-  private static void greet(String what, RaftPeer member) throws AshlarException {
+  private void greet(String what, RaftPeer member) throws AshlarException {
     long start = System.nanoTime();
-    try (PeerLink link = new PeerLink(member.getId().toString(), member.getAddress())) {
+    try (PeerLink link =
+        new PeerLink(member.getId().toString(), member.getAddress(), credentials)) {
       while (true) {
         try {
           link.greet();

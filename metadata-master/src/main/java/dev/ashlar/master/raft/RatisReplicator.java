@@ -191,7 +191,8 @@ public final class RatisReplicator implements Replicator {
             RatisProperties.of(setup.dir().resolve("raft"), setup.settings(), rank(setup)))
         .setParameters(
             PeerRpcType.of(
-                new PeerRpcType.Self(setup.name(), address, setup.addresses(), timeouts)))
+                new PeerRpcType.Self(
+                    setup.name(), address, setup.addresses(), timeouts, setup.credentials())))
         .setStateMachine(machine)
         .setOption(RaftStorage.StartupOption.RECOVER)
         .build();
@@ -224,7 +225,7 @@ public final class RatisReplicator implements Replicator {
     grouper =
         new Grouper(
             setup.name(), this::append, RatisReplicator::wallClockNs, Grouper.GATHER, fatal);
-    admin = new RatisAdmin(server, division, machine, lease);
+    admin = new RatisAdmin(server, division, machine, lease, setup.credentials());
     ticker =
         Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().name(setup.name() + "-tick").daemon().factory());

@@ -7,7 +7,9 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.security.Credentials;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /** Asks other masters who they are. Thread-safe. */
 final class MasterClient implements AutoCloseable {
@@ -16,9 +18,9 @@ final class MasterClient implements AutoCloseable {
   private final String name;
   private final RpcClient client;
 
-  MasterClient(String name) {
+  MasterClient(String name, @Nullable Credentials credentials) {
     this.name = name;
-    client = new RpcClient(name, Role.MASTER);
+    client = new RpcClient(name, Role.MASTER, credentials);
   }
 
   /** Blocks. */

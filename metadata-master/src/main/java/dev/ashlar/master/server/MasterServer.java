@@ -69,11 +69,17 @@ public final class MasterServer implements AutoCloseable {
     this.fatal = fatal;
     introductions = new Introductions(identity, restoredFrom);
     pools = Pools.of(config.name(), RealWorld.INSTANCE);
-    others = new MasterClient(config.name());
+    others = new MasterClient(config.name(), config.credentials());
     front = new Front(config, pools, introductions, () -> node);
     boolean done = false;
     try {
-      rpc = RpcServer.start(address(config.clientAddress()), config.name(), Role.MASTER, front);
+      rpc =
+          RpcServer.start(
+              address(config.clientAddress()),
+              config.name(),
+              Role.MASTER,
+              front,
+              config.credentials());
       done = true;
     } finally {
       if (!done) {

@@ -56,7 +56,8 @@ record Node(
             config.raftAddress(),
             members,
             config.others().stream().collect(Collectors.toMap(Peer::name, Peer::raftAddress)),
-            config.raft());
+            config.raft(),
+            config.credentials());
     RestoredDirectory.install(setup);
     RatisReplicator replicator =
         RatisReplicator.start(

@@ -530,7 +530,8 @@ final class PeerRpcTest {
             "n1",
             address(address),
             Map.of(),
-            new ElectionTimeouts(RaftSettings.DEFAULT.timeoutMin())));
+            new ElectionTimeouts(RaftSettings.DEFAULT.timeoutMin()),
+            null));
   }
 
   /** Each method returns what stands under its name, or fails. */

@@ -5,11 +5,16 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.protocol.security.TlsFailure;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.util.collection.LongObjectHashMap;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -20,14 +25,20 @@ import org.slf4j.LoggerFactory;
  * The client's end of a connection: greets, numbers requests, finds whose answer came. Belongs to
  * the event loop.
  */
-final class ClientConnection extends FrameReader {
+final class ClientConnection extends FrameReader implements TlsGate.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(ClientConnection.class);
 
+  /** A connection is replaced this long before the server's certificate expires. */
+  private static final Duration EXPIRY_MARGIN = Duration.ofHours(1);
+
   private final Lane lane;
+  private final @Nullable Credentials credentials;
+  private final @Nullable PeerIdentity own;
   private final Channel channel;
   private final Role expected;
   private final LongObjectHashMap<Pending> waiting = new LongObjectHashMap<>();
   private long nextId = 1;
+  private long replaceAtMs = Long.MAX_VALUE;
 
   /** When something came last, or was asked for after everything before had been answered. */
   private long silentSinceNs = System.nanoTime();
@@ -37,7 +48,9 @@ final class ClientConnection extends FrameReader {
 
   private @Nullable AshlarException reason;
 
-  ClientConnection(Lane lane, Channel channel, Role expected) {
+  ClientConnection(Lane lane, Channel channel, Role expected, @Nullable Credentials credentials) {
+    this.credentials = credentials;
+    own = credentials == null ? null : credentials.identity();
     this.lane = lane;
     this.channel = channel;
     this.expected = expected;
@@ -120,7 +133,68 @@ final class ClientConnection extends FrameReader {
 
   @Override
   public void channelActive(ChannelHandlerContext ctx) {
-    var _ = channel.writeAndFlush(Greeting.offering(ctx.alloc(), expected), channel.voidPromise());
+    if (credentials == null) {
+      greet();
+    }
+  }
+
+  private void greet() {
+    var _ =
+        channel.writeAndFlush(Greeting.offering(channel.alloc(), expected), channel.voidPromise());
+  }
+
+  /** Whether this side has a new certificate, or the server's is about to expire. */
+  boolean isOutdated() {
+    return credentials != null
+        && (!credentials.identity().equals(own) || System.currentTimeMillis() > replaceAtMs);
+  }
+
+  @Override
+  public void onAuthenticated(PeerIdentity server) {
+    IdentityRole required =
+        switch (expected) {
+          case MASTER -> IdentityRole.MASTER;
+          case CHUNK_SERVER -> IdentityRole.CHUNK_SERVER;
+          case CLIENT -> IdentityRole.CLIENT;
+        };
+    if (server.role() != required) {
+      onInvalidPeer("it is " + server + ", not " + Greeting.name(expected) + ": check the address");
+      return;
+    }
+    long dueMs = server.expires().minus(EXPIRY_MARGIN).toEpochMilli();
+    if (dueMs > System.currentTimeMillis()) {
+      replaceAtMs = dueMs;
+    }
+    greet();
+  }
+
+  @Override
+  public void onPlaintext() {
+    close(TlsFailure.refusal(untrusted(TlsFailure.NOT_TLS.text())));
+  }
+
+  /** A mismatch of the two sides is a refusal. A fault of the server alone is an outage. */
+  @Override
+  public void onHandshakeFailure(Throwable cause) {
+    String message = untrusted(TlsFailure.describe(cause));
+    if (reason == null) {
+      reason =
+          switch (TlsFailure.of(cause)) {
+            case PEER_UNTRUSTED, REJECTED -> TlsFailure.refusal(message);
+            default -> new AshlarException(ErrorCode.UNAVAILABLE, message, cause);
+          };
+    }
+    AshlarException why = reason;
+    channel.eventLoop().execute(() -> close(why)); // after the alert is written
+  }
+
+  @Override
+  public void onInvalidPeer(String why) {
+    close(new AshlarException(ErrorCode.UNAVAILABLE, untrusted(why)));
+  }
+
+  private String untrusted(String why) {
+    return "No secure connection to " + lane + ": " + why;
   }
 
   @Override
@@ -211,7 +285,7 @@ final class ClientConnection extends FrameReader {
               lane + " refused the connection for a reason that cannot be read: " + e.getMessage(),
               e);
     }
-    close(why);
+    close(why.code() == ErrorCode.PERMISSION ? TlsFailure.refusal(why.getMessage()) : why);
   }
 
   @Override

@@ -66,6 +66,11 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
    */
   abstract void onGarbage(ChannelHandlerContext ctx, String what);
 
+  /** A TLS handshake arrived in place of the greeting. */
+  void onUnexpectedTls(ChannelHandlerContext ctx) {
+    garbage(ctx, "it does not speak the Ashlar protocol");
+  }
+
   /** A buffer that wants many bytes from the socket next, or null. */
   final @Nullable ByteBuf wanting() {
     ByteBuf buffer = payload;
@@ -192,6 +197,10 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
   }
 
   private void greeting(ChannelHandlerContext ctx, ByteBuf in) {
+    if (in.getByte(0) == TlsGate.HANDSHAKE_RECORD) {
+      onUnexpectedTls(ctx);
+      return;
+    }
     if (in.readInt() != Frames.MAGIC) {
       garbage(ctx, "it does not speak the Ashlar protocol");
       return;

@@ -2,6 +2,8 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.TlsFailure;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -11,6 +13,7 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.ScheduledFuture;
+import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
@@ -18,6 +21,7 @@ import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +35,7 @@ final class Lane implements Outbox.Receiver<Pending> {
   private final EventLoops loops;
   private final EventLoop loop;
   private final RpcOptions options;
+  private final @Nullable Credentials credentials;
   private final Outbox<Pending> outbox;
   private final QueueLimit limit;
   private final Backoff backoff = new Backoff();
@@ -45,7 +50,13 @@ final class Lane implements Outbox.Receiver<Pending> {
   private boolean closed;
   private volatile boolean connecting;
 
-  Lane(HostPort address, Role expected, EventLoops loops, RpcOptions options) {
+  Lane(
+      HostPort address,
+      Role expected,
+      EventLoops loops,
+      RpcOptions options,
+      @Nullable Credentials credentials) {
+    this.credentials = credentials;
     this.address = address;
     this.expected = expected;
     this.loops = loops;
@@ -93,6 +104,7 @@ final class Lane implements Outbox.Receiver<Pending> {
 
   @Override
   public void flush() {
+    retireOutdatedConnection();
     if (closed) {
       failQueue(new AshlarException(ErrorCode.UNAVAILABLE, "The client is closed"));
     } else if (ready) {
@@ -104,6 +116,16 @@ final class Lane implements Outbox.Receiver<Pending> {
       } else if (!connecting) {
         connect();
       }
+    }
+  }
+
+  /** Reconnects between requests to use renewed certificates. */
+  private void retireOutdatedConnection() {
+    ClientConnection old = connection;
+    if (ready && old != null && old.underWay() == 0 && old.isOutdated()) {
+      ready = false;
+      connection = null;
+      old.close(new AshlarException(ErrorCode.UNAVAILABLE, "Reconnecting for a new certificate"));
     }
   }
 
@@ -131,6 +153,15 @@ final class Lane implements Outbox.Receiver<Pending> {
   }
 
   private void connect() {
+    if (credentials != null) {
+      try {
+        credentials.checkValidity();
+        var _ = credentials.clientContext(); // loads the TLS library before the timeout starts
+      } catch (IOException e) {
+        giveUp(TlsFailure.refusal(String.valueOf(e.getMessage())), false);
+        return;
+      }
+    }
     connecting = true;
     connectTimer =
         loop.schedule(
@@ -182,10 +213,15 @@ final class Lane implements Outbox.Receiver<Pending> {
         .handler(
             new ChannelInitializer<>() {
               @Override
-              protected void initChannel(Channel channel) {
-                ClientConnection made = new ClientConnection(Lane.this, channel, expected);
+              protected void initChannel(Channel channel) throws SSLException {
+                ClientConnection made =
+                    new ClientConnection(Lane.this, channel, expected, credentials);
                 connection = made;
-                channel.config().setRecvByteBufAllocator(new PayloadAllocator(made));
+                if (credentials == null) {
+                  channel.config().setRecvByteBufAllocator(new PayloadAllocator(made));
+                } else {
+                  TlsGate.install(channel, credentials.clientContext(), credentials.peers(), made);
+                }
                 channel.pipeline().addLast(made);
               }
             })

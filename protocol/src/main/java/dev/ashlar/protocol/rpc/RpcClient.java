@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
@@ -33,6 +34,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   private final Role expectedRole;
   private final EventLoops loops;
   private final RpcOptions options;
+  private final @Nullable Credentials credentials;
   private final Map<String, Lane[]> lanes = new ConcurrentHashMap<>();
   private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -46,11 +48,27 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     this(name, expectedRole, EventLoops.shared(), RpcOptions.DEFAULT);
   }
 
+  /** The same, with mutual TLS if there are credentials. */
+  public RpcClient(String name, Role expectedRole, @Nullable Credentials credentials) {
+    this(name, expectedRole, EventLoops.shared(), RpcOptions.DEFAULT, credentials);
+  }
+
   /**
    * @param loops one reference to them passes to the client
    */
   public RpcClient(String name, Role expectedRole, EventLoops loops, RpcOptions options) {
+    this(name, expectedRole, loops, options, null);
+  }
+
+  /** The same, with mutual TLS if there are credentials. */
+  public RpcClient(
+      String name,
+      Role expectedRole,
+      EventLoops loops,
+      RpcOptions options,
+      @Nullable Credentials credentials) {
     this.name = name;
+    this.credentials = credentials;
     this.expectedRole = expectedRole;
     this.loops = loops;
     this.options = options;
@@ -204,7 +222,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   private Lane[] lanesTo(HostPort address) {
     Lane[] made = new Lane[options.connectionsPerAddress()];
     for (int i = 0; i < made.length; i++) {
-      made[i] = new Lane(address, expectedRole, loops, options);
+      made[i] = new Lane(address, expectedRole, loops, options, credentials);
     }
     return made;
   }

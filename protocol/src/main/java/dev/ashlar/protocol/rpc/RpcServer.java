@@ -3,6 +3,10 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
+import dev.ashlar.protocol.security.HandshakeLimit;
+import dev.ashlar.protocol.security.RefusalLog;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -18,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,11 +39,17 @@ public final class RpcServer implements AutoCloseable {
   private static final int BACKLOG = 1024;
   private static final long CLOSE_MS = 2000;
 
+  /** One in this many of the permitted connections may be unauthenticated. */
+  private static final int HANDSHAKE_SHARE = 8;
+
   private final String name;
   private final Role role;
   private final RpcHandler handler;
   private final EventLoops loops;
   private final RpcOptions options;
+  private final @Nullable Credentials credentials;
+  private final HandshakeLimit handshakes;
+  private final RefusalLog refusals;
   private final ChannelGroup channels = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE, true);
   private final AtomicInteger connections = new AtomicInteger();
   private final AtomicLong bytes = new AtomicLong();
@@ -52,13 +63,19 @@ public final class RpcServer implements AutoCloseable {
       Role role,
       RpcHandler handler,
       EventLoops loops,
-      RpcOptions options) {
+      RpcOptions options,
+      @Nullable Credentials credentials) {
     this.address = bind;
     this.name = name;
     this.role = role;
     this.handler = handler;
     this.loops = loops;
     this.options = options;
+    this.credentials = credentials;
+    handshakes =
+        new HandshakeLimit(
+            Math.ceilDiv(options.connections(), HANDSHAKE_SHARE), options.connectTimeout());
+    refusals = new RefusalLog(name);
   }
 
   /**
@@ -72,8 +89,19 @@ public final class RpcServer implements AutoCloseable {
    */
   public static RpcServer start(InetSocketAddress bind, String name, Role role, RpcHandler handler)
       throws AshlarException {
+    return start(bind, name, role, handler, null);
+  }
+
+  /** The same, requiring mutual TLS if there are credentials. */
+  public static RpcServer start(
+      InetSocketAddress bind,
+      String name,
+      Role role,
+      RpcHandler handler,
+      @Nullable Credentials credentials)
+      throws AshlarException {
     try (EventLoops shared = EventLoops.shared()) {
-      return start(bind, name, role, handler, shared, RpcOptions.DEFAULT);
+      return start(bind, name, role, handler, shared, RpcOptions.DEFAULT, credentials);
     }
   }
 
@@ -86,7 +114,21 @@ public final class RpcServer implements AutoCloseable {
       EventLoops loops,
       RpcOptions options)
       throws AshlarException {
-    RpcServer server = new RpcServer(bind, name, role, handler, loops.retain(), options);
+    return start(bind, name, role, handler, loops, options, null);
+  }
+
+  /** The same, requiring mutual TLS if there are credentials. */
+  public static RpcServer start(
+      InetSocketAddress bind,
+      String name,
+      Role role,
+      RpcHandler handler,
+      EventLoops loops,
+      RpcOptions options,
+      @Nullable Credentials credentials)
+      throws AshlarException {
+    RpcServer server =
+        new RpcServer(bind, name, role, handler, loops.retain(), options, credentials);
     try {
       server.listen();
     } catch (AshlarException e) {
@@ -102,6 +144,14 @@ public final class RpcServer implements AutoCloseable {
   }
 
   private void listen() throws AshlarException {
+    if (credentials != null) {
+      try {
+        var _ = credentials.serverContext(); // loads the TLS library before the first caller waits
+      } catch (SSLException e) {
+        throw new AshlarException(
+            ErrorCode.INVALID, name + " cannot set up TLS: " + e.getMessage(), e);
+      }
+    }
     ChannelFuture bound =
         new ServerBootstrap()
             .group(loops.group())
@@ -115,9 +165,13 @@ public final class RpcServer implements AutoCloseable {
             .childHandler(
                 new ChannelInitializer<>() {
                   @Override
-                  protected void initChannel(Channel channel) {
+                  protected void initChannel(Channel channel) throws SSLException {
                     ServerConnection connection = new ServerConnection(RpcServer.this, channel);
-                    channel.config().setRecvByteBufAllocator(new PayloadAllocator(connection));
+                    if (credentials == null) {
+                      channel.config().setRecvByteBufAllocator(new PayloadAllocator(connection));
+                    } else {
+                      connection.secure(credentials, handshakes);
+                    }
                     channel
                         .pipeline()
                         .addLast(
@@ -144,6 +198,7 @@ public final class RpcServer implements AutoCloseable {
     }
     channels.add(bound.channel());
     address = (InetSocketAddress) bound.channel().localAddress();
+    Exposure.warnIfOpen(name, address, credentials);
   }
 
   /**
@@ -165,6 +220,10 @@ public final class RpcServer implements AutoCloseable {
 
   @Nullable OperationObserver observer() {
     return observer;
+  }
+
+  RefusalLog refusals() {
+    return refusals;
   }
 
   Role role() {

@@ -6,6 +6,10 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.HandshakeLimit;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.protocol.security.TlsFailure;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -19,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * thread.
  */
 final class ServerConnection extends FrameReader
-    implements Outbox.Receiver<ServerConnection.Answer> {
+    implements Outbox.Receiver<ServerConnection.Answer>, TlsGate.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(ServerConnection.class);
 
   private final RpcServer server;
@@ -39,6 +44,9 @@ final class ServerConnection extends FrameReader
   private final Outbox<Answer> outbox;
   private @Nullable ChannelHandlerContext context;
   private boolean admitted;
+  private volatile @Nullable PeerIdentity identity;
+  private HandshakeLimit.@Nullable Ticket handshake;
+  private boolean greeted;
   private int underWay;
   private long bytes;
   private @Nullable ScheduledFuture<?> greetingTimer;
@@ -60,6 +68,55 @@ final class ServerConnection extends FrameReader
 
   String peer() {
     return peer;
+  }
+
+  @Nullable PeerIdentity identity() {
+    return identity;
+  }
+
+  /** Requires TLS. Call before adding this handler to the pipeline. */
+  void secure(Credentials credentials, HandshakeLimit limit) throws SSLException {
+    TlsGate.install(channel, credentials.serverContext(), credentials.peers(), this);
+    handshake = limit.begin(this::disconnect);
+  }
+
+  private void disconnect() {
+    var _ = channel.close();
+  }
+
+  @Override
+  public void onAuthenticated(PeerIdentity authenticated) {
+    identity = authenticated;
+  }
+
+  @Override
+  public void onPlaintext() {
+    deny(
+        "This cluster requires a TLS certificate: give --credentials DIR or set "
+            + Credentials.VARIABLE);
+  }
+
+  @Override
+  void onUnexpectedTls(ChannelHandlerContext ctx) {
+    deny("The caller uses TLS, but this server runs without credentials");
+  }
+
+  @Override
+  public void onHandshakeFailure(Throwable cause) {
+    server.refusals().refused(peer, TlsFailure.describe(cause));
+    channel.eventLoop().execute(this::disconnect); // after the alert is written
+  }
+
+  @Override
+  public void onInvalidPeer(String reason) {
+    deny(reason);
+    // The peer may never read the refusal.
+    var _ = channel.eventLoop().schedule(this::disconnect, 1, TimeUnit.SECONDS);
+  }
+
+  private void deny(String reason) {
+    server.refusals().refused(peer, reason);
+    sendRefusal(ErrorCode.PERMISSION, reason);
   }
 
   void answer(Answer answer) {
@@ -115,6 +172,7 @@ final class ServerConnection extends FrameReader
               + server.options().connections()
               + " connections: close some, or use another server");
     } else {
+      greeted = true;
       var _ =
           channel.writeAndFlush(
               Greeting.accepting(ctx.alloc(), agreed.getAsInt(), server.role()),
@@ -183,8 +241,14 @@ final class ServerConnection extends FrameReader
   /** Greets, says why not, and closes. */
   private void refuse(ErrorCode code, String detail) {
     LOG.info("{} refused the connection from {}: {}", server.describe(), peer, detail);
+    sendRefusal(code, detail);
+  }
+
+  private void sendRefusal(ErrorCode code, String detail) {
     stop();
-    var _ = channel.write(Greeting.refusing(channel.alloc()), channel.voidPromise());
+    if (!greeted) {
+      var _ = channel.write(Greeting.refusing(channel.alloc()), channel.voidPromise());
+    }
     OutFrame.of(Frames.REFUSAL, 0, RecordCodec.encodeMessage(new ErrorReply(code, detail)))
         .write(channel, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
     channel.flush();
@@ -284,6 +348,9 @@ final class ServerConnection extends FrameReader
   }
 
   private void endGreeting() {
+    if (handshake != null) {
+      handshake.close();
+    }
     if (greetingTimer != null) {
       greetingTimer.cancel(false);
       greetingTimer = null;

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.util.ResourceLeakDetector;
@@ -60,6 +61,11 @@ final class ServerRequest implements RpcRequest {
   @Override
   public String peer() {
     return connection.peer();
+  }
+
+  @Override
+  public @Nullable PeerIdentity identity() {
+    return connection.identity();
   }
 
   boolean isAnswered() {

@@ -44,7 +44,7 @@ final class KeyMaterial {
     certificate = PemFiles.certificates(files.get(1), PemFiles.CERTIFICATE).getFirst();
     identity = IdentityUri.decode(certificate);
     PrivateKey key = PemFiles.key(files.get(2), PemFiles.KEY, certificate);
-    if (authorities.stream().noneMatch(this::isIssuer)) {
+    if (!PemFiles.isIssuedBy(certificate, authorities)) {
       throw new CertificateException(
           PemFiles.CERTIFICATE + " was not issued by a CA in " + PemFiles.CA);
     }
@@ -56,15 +56,6 @@ final class KeyMaterial {
     }
     trust = TrustManagerFactory.getInstance("PKIX");
     trust.init(anchors);
-  }
-
-  private boolean isIssuer(X509Certificate authority) {
-    try {
-      certificate.verify(authority.getPublicKey());
-      return true;
-    } catch (GeneralSecurityException e) {
-      return false;
-    }
   }
 
   boolean isFrom(List<String> contents) {

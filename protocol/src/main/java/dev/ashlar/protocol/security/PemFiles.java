@@ -73,6 +73,20 @@ public final class PemFiles {
     return certificates;
   }
 
+  /** Checks the signature only, not the dates. */
+  public static boolean isIssuedBy(X509Certificate certificate, List<X509Certificate> authorities) {
+    return authorities.stream().anyMatch(authority -> isSignedBy(certificate, authority));
+  }
+
+  private static boolean isSignedBy(X509Certificate certificate, X509Certificate authority) {
+    try {
+      certificate.verify(authority.getPublicKey());
+      return true;
+    } catch (GeneralSecurityException e) {
+      return false;
+    }
+  }
+
   /** Parses an unencrypted PKCS #8 EC key and checks that it belongs to the certificate. */
   public static PrivateKey key(String pem, String name, X509Certificate certificate)
       throws GeneralSecurityException {

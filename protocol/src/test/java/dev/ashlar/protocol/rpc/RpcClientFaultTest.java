@@ -337,8 +337,12 @@ class RpcClientFaultTest {
     EmbeddedChannel channel = new EmbeddedChannel();
     Lane lane =
         new Lane(
-            new HostPort("127.0.0.1", 1), Role.MASTER, EventLoops.shared(), RpcOptions.DEFAULT);
-    ClientConnection connection = new ClientConnection(lane, channel, Role.MASTER);
+            new HostPort("127.0.0.1", 1),
+            Role.MASTER,
+            EventLoops.shared(),
+            RpcOptions.DEFAULT,
+            null);
+    ClientConnection connection = new ClientConnection(lane, channel, Role.MASTER, null);
     channel.pipeline().addLast(connection);
     Pending request = new Pending("StatFs", new byte[0], Unpooled.EMPTY_BUFFER, 0);
     connection.send(request);

@@ -17,6 +17,10 @@ public interface Exports {
   /** Describes an export without attaching it. */
   Description describe(String name) throws AshlarException;
 
-  /** Opens an export. Simultaneous connections to it share one device. */
-  Use open(String name) throws AshlarException;
+  /**
+   * Opens an export. Simultaneous connections to it in the same mode share one device.
+   *
+   * @param readOnly for a client that may neither write nor keep a writer out
+   */
+  Use open(String name, boolean readOnly) throws AshlarException;
 }

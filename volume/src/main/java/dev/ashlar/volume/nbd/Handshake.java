@@ -23,14 +23,20 @@ final class Handshake implements AutoCloseable {
   record Session(String name, BlockDevice device, boolean structuredReplies, boolean blockStatus) {}
 
   private final Wire wire;
-  private final Exports exports;
+  private final @Nullable TlsSession tls;
+  private Exports exports;
+
+  /** Why the certificate was rejected after a successful TLS handshake. */
+  private @Nullable String rejection;
+
   private int option;
   private boolean structuredReplies;
   private @Nullable String allocationContextExport;
   private @Nullable Session session;
   private Runnable release = () -> {};
 
-  Handshake(Wire wire, Exports exports) {
+  Handshake(Wire wire, Exports exports, @Nullable TlsSession tls) {
+    this.tls = tls;
     this.wire = wire;
     this.exports = exports;
   }
@@ -54,7 +60,9 @@ final class Handshake implements AutoCloseable {
       }
       option = header.getInt();
       long length = Integer.toUnsignedLong(header.getInt());
-      if (option == Nbd.OPT_EXPORT_NAME) {
+      if (tls != null && !tls.isAuthenticated()) {
+        answerUnauthenticated(tls, length);
+      } else if (option == Nbd.OPT_EXPORT_NAME) {
         exportName(length, (clientFlags & Nbd.FLAG_NO_ZEROES) == 0);
       } else if (length > MAX_OPTION_BYTES) {
         wire.skip(length);
@@ -66,10 +74,41 @@ final class Handshake implements AutoCloseable {
     return Optional.ofNullable(session);
   }
 
+  /** The specification's FORCEDTLS mode. The data of options is discarded unread. */
+  private void answerUnauthenticated(TlsSession security, long length) throws IOException {
+    if (option == Nbd.OPT_EXPORT_NAME || length > MAX_OPTION_BYTES) {
+      throw new ProtocolException("it must authenticate with STARTTLS first");
+    }
+    wire.skip(length);
+    if (option == Nbd.OPT_ABORT) {
+      acknowledge();
+    } else if (rejection != null) {
+      refuse(Nbd.REP_ERR_POLICY, rejection);
+    } else if (option != Nbd.OPT_STARTTLS) {
+      refuse(Nbd.REP_ERR_TLS_REQD, "This gateway requires TLS with a client certificate");
+    } else if (length != 0) {
+      refuse(Nbd.REP_ERR_INVALID, "STARTTLS takes no data");
+    } else {
+      acknowledge();
+      try {
+        exports = security.start(exports);
+      } catch (AshlarException e) {
+        rejection = e.getMessage();
+      }
+    }
+  }
+
   private void answer(ByteBuffer data) throws IOException {
     try {
       switch (option) {
         case Nbd.OPT_ABORT -> acknowledge();
+        case Nbd.OPT_STARTTLS -> {
+          if (tls == null) {
+            refuse(Nbd.REP_ERR_UNSUP, "This gateway runs without TLS");
+          } else {
+            refuse(Nbd.REP_ERR_INVALID, "TLS is already active");
+          }
+        }
         case Nbd.OPT_LIST -> list(data);
         case Nbd.OPT_INFO, Nbd.OPT_GO -> infoOrGo(data);
         case Nbd.OPT_LIST_META_CONTEXT, Nbd.OPT_SET_META_CONTEXT -> metaContext(data);
@@ -83,7 +122,10 @@ final class Handshake implements AutoCloseable {
     } catch (BufferUnderflowException e) {
       refuse(Nbd.REP_ERR_INVALID, "Option " + option + " has the wrong length");
     } catch (AshlarException e) {
-      boolean denied = e.code() == ErrorCode.LEASE_LOST || e.code() == ErrorCode.TOO_LARGE;
+      boolean denied =
+          e.code() == ErrorCode.LEASE_LOST
+              || e.code() == ErrorCode.TOO_LARGE
+              || e.code() == ErrorCode.PERMISSION;
       refuse(denied ? Nbd.REP_ERR_POLICY : Nbd.REP_ERR_UNKNOWN, e.getMessage());
     }
   }
@@ -163,7 +205,7 @@ final class Handshake implements AutoCloseable {
   }
 
   private Exports.Description open(String name) throws AshlarException {
-    Exports.Use use = exports.open(name);
+    Exports.Use use = exports.open(name, false);
     release = use.release();
     session =
         new Session(name, use.device(), structuredReplies, name.equals(allocationContextExport));

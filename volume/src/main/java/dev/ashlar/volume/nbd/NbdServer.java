@@ -1,8 +1,13 @@
 package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.Exposure;
+import dev.ashlar.protocol.security.HandshakeLimit;
+import dev.ashlar.protocol.security.RefusalLog;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.SocketAddress;
 import java.net.StandardProtocolFamily;
@@ -34,6 +39,8 @@ public final class NbdServer implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(NbdServer.class);
   private static final int MAX_CONNECTIONS = 1024;
+  private static final int MAX_HANDSHAKES = 128;
+  private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
   private static final int KEEPALIVE_SECONDS = 10;
   private static final int UNIX_SEND_BUFFER_BYTES = 2 << 20;
   private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
@@ -44,19 +51,35 @@ public final class NbdServer implements AutoCloseable {
   private final ServerSocketChannel listener;
   private final SocketAddress address;
   private final Exports exports;
+  private final @Nullable Credentials credentials;
+  private final HandshakeLimit handshakes = new HandshakeLimit(MAX_HANDSHAKES, HANDSHAKE_TIMEOUT);
+  private final RefusalLog refusals = new RefusalLog("The NBD gateway");
   private final BufferPool buffers = new BufferPool();
   private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final CountDownLatch stopping = new CountDownLatch(1);
 
-  private NbdServer(ServerSocketChannel listener, Exports exports) throws IOException {
+  private NbdServer(
+      ServerSocketChannel listener, Exports exports, @Nullable Credentials credentials)
+      throws IOException {
+    this.credentials = credentials;
     this.listener = listener;
     this.exports = exports;
     address = listener.getLocalAddress();
   }
 
   public static NbdServer start(SocketAddress address, Exports exports, Duration stallTimeout)
+      throws IOException {
+    return start(address, exports, stallTimeout, null);
+  }
+
+  /** With credentials, clients must use STARTTLS and present a certificate. */
+  public static NbdServer start(
+      SocketAddress address,
+      Exports exports,
+      Duration stallTimeout,
+      @Nullable Credentials credentials)
       throws IOException {
     ServerSocketChannel listener;
     if (address instanceof UnixDomainSocketAddress unix) {
@@ -66,7 +89,9 @@ public final class NbdServer implements AutoCloseable {
       listener = ServerSocketChannel.open();
     }
     try {
-      NbdServer server = new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports);
+      NbdServer server =
+          new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports, credentials);
+      Exposure.warnIfOpen("The NBD gateway", server.address, credentials);
       server.threads.execute(server::acceptConnections);
       server.threads.execute(() -> server.disconnectStalled(stallTimeout));
       return server;
@@ -127,7 +152,8 @@ public final class NbdServer implements AutoCloseable {
   /** The export is released first, so a client that waits for the close finds it detached. */
   private void serve(SocketChannel channel, Wire wire) {
     try (wire;
-        Handshake handshake = new Handshake(wire, exports)) {
+        TlsSession tls = tlsSession(channel, wire);
+        Handshake handshake = new Handshake(wire, exports, tls)) {
       configure(channel);
       Optional<Handshake.Session> session = handshake.negotiate();
       if (session.isPresent()) {
@@ -141,6 +167,18 @@ public final class NbdServer implements AutoCloseable {
     } finally {
       connections.remove(wire);
     }
+  }
+
+  private @Nullable TlsSession tlsSession(SocketChannel channel, Wire wire) throws IOException {
+    if (credentials == null) {
+      return null;
+    }
+    String client =
+        channel.getRemoteAddress() instanceof InetSocketAddress inet
+            ? inet.getHostString()
+            : "the Unix socket";
+    return new TlsSession(
+        wire, credentials, handshakes, reason -> refusals.refused(client, reason));
   }
 
   private void configure(SocketChannel channel) throws IOException {

@@ -27,10 +27,13 @@ public final class VolumeExports implements Exports {
   private final boolean readOnly;
   private final long memoryBytes;
 
-  /** By {@link Volumes#identity}. Changed under this object's monitor. */
-  private final Map<Long, Attachment> attachments = new ConcurrentHashMap<>();
+  /** Changed under this object's monitor. */
+  private final Map<Key, Attachment> attachments = new ConcurrentHashMap<>();
 
   private final AtomicBoolean flushFailed = new AtomicBoolean();
+
+  /** A {@link Volumes#identity} and the mode of its attachment. */
+  private record Key(long volume, boolean readOnly) {}
 
   private static final class Attachment {
     final CompletableFuture<AttachedVolume> volume = new CompletableFuture<>();
@@ -61,12 +64,12 @@ public final class VolumeExports implements Exports {
   }
 
   @Override
-  public Use open(String export) throws AshlarException {
+  public Use open(String export, boolean readOnlyClient) throws AshlarException {
     VolumeName name = parse(export);
-    long identity = volumes.identity(name);
+    Key identity = new Key(volumes.identity(name), readOnlyClient || isReadOnly(name));
     Attachment attachment = join(identity);
     if (attachment.started.compareAndSet(false, true)) {
-      attach(name, attachment);
+      attach(name, identity.readOnly(), attachment);
     }
     try {
       AttachedVolume volume = attachment.volume.join(); // attaching has its own timeouts
@@ -103,7 +106,7 @@ public final class VolumeExports implements Exports {
     return readOnly || name.isSnapshot();
   }
 
-  private synchronized Attachment join(long identity) throws AshlarException {
+  private synchronized Attachment join(Key identity) throws AshlarException {
     Attachment attachment = attachments.get(identity);
     if (attachment == null && attachments.size() >= memoryBytes / MIN_VOLUME_MEMORY_BYTES) {
       throw new AshlarException(
@@ -121,7 +124,7 @@ public final class VolumeExports implements Exports {
   }
 
   /** Returns whether this was the last connection. */
-  private synchronized boolean leave(long identity, Attachment attachment) {
+  private synchronized boolean leave(Key identity, Attachment attachment) {
     if (--attachment.connections > 0) {
       return false;
     }
@@ -129,12 +132,12 @@ public final class VolumeExports implements Exports {
     return true;
   }
 
-  private void attach(VolumeName name, Attachment attachment) {
+  private void attach(VolumeName name, boolean pinned, Attachment attachment) {
     LongSupplier share = () -> memoryBytes / Math.max(1, attachments.size());
     try {
       attachment.volume.complete(
-          isReadOnly(name) ? volumes.attachReadOnly(name, share) : volumes.attach(name, share));
-      LOG.info("Attached {}{}", name, isReadOnly(name) ? " read-only" : "");
+          pinned ? volumes.attachReadOnly(name, share) : volumes.attach(name, share));
+      LOG.info("Attached {}{}", name, pinned ? " read-only" : "");
     } catch (AshlarException | RuntimeException e) {
       LOG.warn("Cannot attach {}: {}", name, e.getMessage());
       attachment.volume.completeExceptionally(e);

@@ -7,6 +7,8 @@ import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.LongStream;
+import javax.net.ssl.SSLEngine;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,6 +21,7 @@ final class Wire implements AutoCloseable {
   private final SocketChannel channel;
   private final ByteBuffer input = ByteBuffer.allocate(INPUT_BYTES).flip();
   private final ReentrantLock sendLock = new ReentrantLock();
+  private @Nullable TlsChannel tls;
   private volatile long receivingSinceNs = NOT_WAITING;
   private volatile long sendingSinceNs = NOT_WAITING;
 
@@ -26,10 +29,34 @@ final class Wire implements AutoCloseable {
     this.channel = channel;
   }
 
+  /** Encrypts all further traffic. Call before {@link #awaitInput}, which reads ahead. */
+  void startTls(SSLEngine engine) throws IOException {
+    TlsChannel secured = new TlsChannel(channel, engine);
+    secured.handshake();
+    tls = secured;
+  }
+
+  /** Announces the end of the connection after the last reply. */
+  void endTls() {
+    if (tls == null) {
+      return;
+    }
+    sendingSinceNs = System.nanoTime();
+    try {
+      tls.shutdownOutput();
+    } catch (IOException e) {
+      LOG.debug("The client left before the TLS shutdown", e);
+    }
+  }
+
+  private int read(ByteBuffer target) throws IOException {
+    return tls == null ? channel.read(target) : tls.read(target);
+  }
+
   /** Waits, without a timeout, for the next request. Returns false at the end of the stream. */
   boolean awaitInput() throws IOException {
     if (!input.hasRemaining()) {
-      channel.read(input.clear());
+      read(input.clear());
       input.flip();
     }
     return input.hasRemaining();
@@ -47,7 +74,7 @@ final class Wire implements AutoCloseable {
     input.position(input.position() + buffered);
     while (target.hasRemaining()) {
       receivingSinceNs = System.nanoTime();
-      if (channel.read(target) < 0) {
+      if (read(target) < 0) {
         throw new EOFException("The client disconnected");
       }
     }
@@ -67,7 +94,11 @@ final class Wire implements AutoCloseable {
       for (ByteBuffer part : parts) {
         while (part.hasRemaining()) {
           sendingSinceNs = System.nanoTime();
-          channel.write(parts);
+          if (tls == null) {
+            channel.write(parts);
+          } else {
+            tls.write(parts);
+          }
         }
       }
     } finally {

@@ -58,7 +58,7 @@ final class NbdServerTest {
         }
 
         @Override
-        public Use open(String name) throws AshlarException {
+        public Use open(String name, boolean readOnly) throws AshlarException {
           Volume device =
               describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : volume;
           openExports.incrementAndGet();

@@ -9,8 +9,11 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.security.TlsFailure;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -282,6 +285,13 @@ public final class MasterClient implements AutoCloseable {
     /** The latest failure at an address that is not a guess. */
     private @Nullable AshlarException lastFailure;
 
+    /**
+     * The latest failed authentication, and the masters that have failed since one last replied.
+     */
+    private @Nullable AshlarException refusal;
+
+    private final Set<String> unusable = new HashSet<>();
+
     /** A master may have carried the command out, and none has said whether. */
     private boolean open;
 
@@ -323,6 +333,12 @@ public final class MasterClient implements AutoCloseable {
             throw e; // the master is not at fault, so other requests stay with it
           }
           lastFailure = e;
+          checkRefused(master, e);
+          if (TlsFailure.isRefusal(e)) {
+            outages.failed(e.getMessage());
+            backOff(next(master), e);
+            continue;
+          }
           switch (e.code()) {
             case NOT_LEADER -> outages.failed("the masters have no leader");
             case UNAVAILABLE, TIMEOUT -> outages.failed(String.valueOf(e.getMessage()));
@@ -330,6 +346,21 @@ public final class MasterClient implements AutoCloseable {
           }
           pause(master, e);
         }
+      }
+    }
+
+    /** Fails once a master has refused the connection and no other one is usable. */
+    private void checkRefused(String master, AshlarException e) throws AshlarException {
+      if (TlsFailure.isRefusal(e)) {
+        refusal = e;
+      } else if (e.code() != ErrorCode.UNAVAILABLE) {
+        refusal = null;
+        unusable.clear();
+        return;
+      }
+      unusable.add(master);
+      if (refusal != null && !open && unusable.size() >= ring.size()) {
+        throw refusal;
       }
     }
 
@@ -344,6 +375,7 @@ public final class MasterClient implements AutoCloseable {
             guess, status.masters().stream().map(ClusterStatus.Master::clientAddress).toList());
         return true;
       } catch (AshlarException e) {
+        unusable.add(guess);
         AshlarException cause = lastFailure == null ? e : lastFailure;
         backOff(next(guess), cause);
         return false;

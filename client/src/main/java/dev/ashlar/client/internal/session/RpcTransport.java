@@ -5,6 +5,7 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -17,7 +18,12 @@ public final class RpcTransport implements Transport {
 
   /** The network as it is. */
   public RpcTransport(String name, Role expected) {
-    RpcClient client = new RpcClient(name, expected);
+    this(name, expected, null);
+  }
+
+  /** With mutual TLS if there are credentials. */
+  public RpcTransport(String name, Role expected, @Nullable Credentials credentials) {
+    RpcClient client = new RpcClient(name, expected, credentials);
     this.sender = client;
     this.close = client::close;
   }

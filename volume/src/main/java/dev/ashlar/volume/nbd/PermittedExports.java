@@ -1,0 +1,57 @@
+package dev.ashlar.volume.nbd;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The exports that one NBD client's certificate permits. The cluster sees only the gateway's
+ * identity, so the gateway enforces the client's limits.
+ */
+@NullMarked
+record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refusals)
+    implements Exports {
+  @Override
+  public List<String> names() throws AshlarException {
+    return all.names().stream().filter(this::permits).toList();
+  }
+
+  @Override
+  public Description describe(String name) throws AshlarException {
+    check(name);
+    Description export = all.describe(name);
+    return new Description(export.size(), export.readOnly() || client.readOnly());
+  }
+
+  @Override
+  public Use open(String name, boolean readOnly) throws AshlarException {
+    check(name);
+    return all.open(name, readOnly || client.readOnly());
+  }
+
+  private boolean permits(String export) {
+    String volume = client.volume();
+    return switch (client.role()) {
+      case ADMIN -> true;
+      case MASTER, CHUNK_SERVER -> false;
+      case CLIENT ->
+          volume == null
+              ? client.path() == null && client.uid() == null
+              : export.equals(volume) || export.startsWith(volume + "@");
+    };
+  }
+
+  private void check(String export) throws AshlarException {
+    if (!permits(export)) {
+      String reason =
+          "The credentials of "
+              + client
+              + " do not permit this export: use client credentials issued with its --volume";
+      refusals.accept(reason);
+      throw new AshlarException(ErrorCode.PERMISSION, reason);
+    }
+  }
+}
