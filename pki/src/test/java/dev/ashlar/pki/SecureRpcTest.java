@@ -27,6 +27,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
@@ -109,7 +110,7 @@ class SecureRpcTest {
           callers.add(request.identity());
           handler.handle(request);
         };
-    InetSocketAddress any = new InetSocketAddress("127.0.0.1", 0);
+    InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     port =
         own(RpcServer.start(
                 any, "m1", Role.MASTER, recording, own(EventLoops.shared()), OPTIONS, credentials))
@@ -308,7 +309,7 @@ class SecureRpcTest {
   void idleSocketsAreEvictedAndDoNotLockOutAClient() throws Exception {
     CountDownLatch evicted = new CountDownLatch(4);
     for (int i = 0; i < 6; i++) {
-      Socket idle = own(new Socket("127.0.0.1", port));
+      Socket idle = own(new Socket(InetAddress.getLoopbackAddress(), port));
       Thread.startVirtualThread(
           new FutureTask<>(() -> {
             int end = idle.getInputStream().read();
