@@ -32,6 +32,9 @@ public final class SmallCommits {
   private static final int MAX_WAITING = 256;
   private static final long IDLE_NS = 3_000_000_000L;
 
+  /** The longest that a file waits for others to share its commit. */
+  private static final long GATHER_NS = 10_000_000;
+
   /** The complete new content of a file. */
   record Request(
       Lease lease,
@@ -48,6 +51,11 @@ public final class SmallCommits {
   private final World.Signal arrival;
   private final ArrayDeque<Request> waiting = new ArrayDeque<>();
   private boolean running;
+
+  /**
+   * How many files are worth waiting for. It is 1 unless the last commit had concurrent writers.
+   */
+  private int expected = 1;
 
   /** Used by the running thread only. */
   private @Nullable Scratch scratch;
@@ -67,12 +75,15 @@ public final class SmallCommits {
       running = true;
     }
     waiting.add(request);
-    arrival.raise();
+    if (waiting.size() >= expected) {
+      arrival.raise();
+    }
     return true;
   }
 
   private void run() {
     while (true) {
+      gather();
       List<Request> batch = nextBatch();
       if (!batch.isEmpty()) {
         try {
@@ -80,15 +91,36 @@ public final class SmallCommits {
         } catch (AshlarException | RuntimeException | VirtualMachineError e) {
           batch.forEach(request -> request.outcome.completeExceptionally(e));
         }
-      } else if (!awaitArrival() && stopIfIdle()) {
+      } else if (!awaitArrival(IDLE_NS) && stopIfIdle()) {
         return;
       }
     }
   }
 
-  private boolean awaitArrival() {
+  /**
+   * The kernel creates the files of a directory one at a time, so concurrent writers arrive too far
+   * apart to form batches by themselves.
+   */
+  private void gather() {
+    long deadlineNs = services.world().nanoTime() + GATHER_NS;
+    long leftNs = GATHER_NS;
+    while (leftNs > 0 && expectsMore() && awaitArrival(leftNs)) {
+      leftNs = deadlineNs - services.world().nanoTime();
+    }
+  }
+
+  private synchronized boolean expectsMore() {
+    return waiting.size() < expected;
+  }
+
+  /** Expects three quarters of the writers back; the others keep working during the commit. */
+  private synchronized void countWriters(int committed) {
+    expected = Math.clamp((committed + waiting.size() + 1) * 3L / 4, 1, MAX_WAITING);
+  }
+
+  private boolean awaitArrival(long limitNs) {
     try {
-      return arrival.await(IDLE_NS);
+      return arrival.await(limitNs);
     } catch (InterruptedException e) {
       return false;
     }
@@ -104,6 +136,7 @@ public final class SmallCommits {
 
   /** The oldest request, and the others of its policy that fit into the same chunk. */
   private synchronized List<Request> nextBatch() {
+    expected = 1;
     List<Request> batch = new ArrayList<>(waiting.size());
     long bytes = 0;
     for (Iterator<Request> all = waiting.iterator(); all.hasNext(); ) {
@@ -170,6 +203,7 @@ public final class SmallCommits {
             staged.lease.inode(), staged.lease.epoch(), chunk, files, next);
     var reply =
         services.masters().submitUntilDecided(command, PosixReply.SmallFilesCommitted.class);
+    countWriters(batch.size());
     for (int i = 0; i < batch.size(); i++) {
       settle(batch.get(i), reply.outcomes().get(i));
     }
