@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
@@ -101,28 +102,30 @@ final class MountCase {
   }
 
   private void random(Path file) throws IOException, InterruptedException {
+    fio("write+fsync, depth 1", file, "--rw=randwrite", "--iodepth=1", "--fsync=1");
     for (int depth : new int[] {1, 16}) {
       for (String pattern : List.of("randwrite", "randread")) {
-        List<String> job =
+        fio(pattern + ", depth " + depth, file, "--rw=" + pattern, "--iodepth=" + depth);
+      }
+    }
+  }
+
+  private void fio(String name, Path file, String... options)
+      throws IOException, InterruptedException {
+    List<String> job =
+        new ArrayList<>(
             List.of(
                 "--filename=" + file,
-                "--rw=" + pattern,
                 "--bs=4k",
                 "--direct=1",
                 "--ioengine=libaio",
-                "--iodepth=" + depth,
                 "--time_based",
-                "--runtime=" + settings.seconds());
-        Result result =
-            Fio.run(
-                "mount 4 KiB " + pattern + ", depth " + depth,
-                job,
-                settings.dir().resolve("fio.out"));
-        // These latencies exclude io_submit, in which a mount does the I/O.
-        result.figures().keySet().removeIf(figure -> figure.endsWith("-ms"));
-        out.accept(result);
-      }
-    }
+                "--runtime=" + settings.seconds()));
+    job.addAll(List.of(options));
+    Result result = Fio.run("mount 4 KiB " + name, job, settings.dir().resolve("fio.out"));
+    // These latencies exclude io_submit, in which a mount does the I/O.
+    result.figures().keySet().removeIf(figure -> figure.endsWith("-ms"));
+    out.accept(result);
   }
 
   /** The tree is created through the library, so the mount has seen none of it. */
