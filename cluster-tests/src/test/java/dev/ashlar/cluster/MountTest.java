@@ -205,6 +205,25 @@ class MountTest {
     assertEquals("", rig.sh("ls c"));
   }
 
+  @Test
+  void callsWaitForChunkServers() throws IOException {
+    mount("c", "--io-timeout=2s");
+    rig.sh("seq 200000 | tee expected >a/stored");
+    for (int server = 1; server <= 3; server++) {
+      cluster.kill("server-" + server);
+    }
+    VolumeRig.Job reader = rig.background("cmp expected b/stored");
+    VolumeRig.Job writer = rig.background("dd if=expected of=b/written bs=1M conv=fsync");
+    try {
+      rig.mustFail("cp expected c/refused", "Input/output error");
+    } finally {
+      cluster.up();
+    }
+    writer.mustSucceed();
+    reader.mustSucceed();
+    rig.sh("cmp expected a/written; cmp expected c/stored");
+  }
+
   private static final String POSTGRES =
       """
       PATH=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1):$PATH

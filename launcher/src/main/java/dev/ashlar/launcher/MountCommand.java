@@ -69,7 +69,7 @@ final class MountCommand implements CliCommand {
                 "options", "LIST", "any of suid,dev,noexec; default nosuid,nodev,exec"))
         .addOption(
             NbdCommand.value(
-                "io-timeout", "DURATION", "wait for the masters before EIO; default 60s"))
+                "io-timeout", "DURATION", "wait for the cluster before EIO; default 60s"))
         .addOption(
             NbdCommand.value(
                 "log", "FILE", "default ~/.local/state/ashlar/, or stderr with --foreground"));
@@ -107,7 +107,7 @@ final class MountCommand implements CliCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
-        AshlarMount mount = AshlarMount.start(fs, remote, target, options)) {
+        AshlarMount mount = AshlarMount.start(fs, remote, target, options, timeout)) {
       ShutdownHook.onStop(() -> stop(mount, fs));
       ShutdownHook.install();
       in.terminal()

@@ -14,6 +14,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.EnumSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,18 +36,19 @@ public final class AshlarMount implements Closeable {
   private final Thread invalidator;
   private boolean closed;
 
-  private AshlarMount(AshlarFileSystem fs, Inodes inodes, FuseDevice device) {
+  private AshlarMount(AshlarFileSystem fs, Inodes inodes, FuseDevice device, Duration timeout) {
     this.device = device;
     posix = new PosixFileSystem(fs);
     HandleTable handles = new HandleTable();
+    OutageRetry retry = new OutageRetry(timeout);
     operations =
         new FuseFileSystem(
             new MountNames(fs, posix, inodes),
-            new MountAttributes(fs, posix, inodes, handles),
+            new MountAttributes(fs, posix, inodes, handles, retry),
             node -> new DirectoryCursor(fs, posix, inodes, node),
-            new MountFiles(posix, inodes, handles, device),
+            new MountFiles(posix, inodes, handles, device, retry),
             new MountXattrs(fs, inodes),
-            new MountLocks(posix.locks(), inodes, handles, device),
+            new MountLocks(posix.locks(), inodes, handles, device, timeout),
             ErrorNumbers::of,
             EnumSet.allOf(FuseFileSystem.Feature.class),
             READERS);
@@ -57,9 +59,14 @@ public final class AshlarMount implements Closeable {
             .unstarted(new CacheInvalidator(posix, inodes, handles, device));
   }
 
-  /** Returns once the mount is usable. The caller closes {@code fs} after the mount. */
+  /**
+   * Returns once the mount is usable. The caller closes {@code fs} after the mount.
+   *
+   * @param timeout how long requests wait for the cluster; also the master deadline of {@code fs}
+   */
   public static AshlarMount start(
-      AshlarFileSystem fs, String remote, Path target, MountOptions options) throws IOException {
+      AshlarFileSystem fs, String remote, Path target, MountOptions options, Duration timeout)
+      throws IOException {
     prepare(target);
     Attr root = fs.resolve(remote).attr();
     if (!root.isDirectory()) {
@@ -71,7 +78,7 @@ public final class AshlarMount implements Closeable {
           "A writable mount needs feature level 2: run 'ashlar upgrade', or add --read-only");
     }
     AshlarMount mount =
-        new AshlarMount(fs, new Inodes(root.inode()), FuseDevice.mount(target, options));
+        new AshlarMount(fs, new Inodes(root.inode()), FuseDevice.mount(target, options), timeout);
     try {
       mount.serve();
     } catch (IOException | RuntimeException e) {

@@ -12,7 +12,11 @@ import java.io.IOException;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
-    AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes, HandleTable handles)
+    AshlarFileSystem fs,
+    PosixFileSystem posix,
+    Inodes inodes,
+    HandleTable handles,
+    OutageRetry retry)
     implements AttributeOperations {
   private static final int PERMISSIONS = 07777;
   private static final int SETUID = 04000;
@@ -31,7 +35,8 @@ record MountAttributes(
 
   @Override
   public NodeInfo setattr(long node, Update update) throws IOException {
-    return inodes.describe(ErrorNumbers.onInode(() -> apply(inodes.inode(node), update)));
+    return inodes.describe(
+        ErrorNumbers.onInode(() -> retry.run(() -> apply(inodes.inode(node), update))));
   }
 
   private Attr apply(long inode, Update update) throws AshlarException {

@@ -14,10 +14,16 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /** File contents. The library buffers writes; the kernel caches reads and reads ahead. */
-record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel)
+record MountFiles(
+    PosixFileSystem posix,
+    Inodes inodes,
+    HandleTable handles,
+    KernelCache kernel,
+    OutageRetry retry)
     implements FileOperations {
   private static final int O_ACCMODE = 3;
   private static final int O_APPEND = 02000;
@@ -73,7 +79,7 @@ record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, Ker
 
   @Override
   public int read(long handle, long offset, MemorySegment target) throws IOException {
-    return Math.max(0, handles.file(handle).read(offset, target.asByteBuffer()));
+    return Math.max(0, retry.run(() -> handles.file(handle).read(offset, target.asByteBuffer())));
   }
 
   @Override
@@ -88,17 +94,18 @@ record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, Ker
       kernel.invalidateAttributes(node);
     }
     long start = offset;
+    ByteBuffer bytes = source.asByteBuffer(); // a retry continues at its position
     if ((flags & O_APPEND) != 0) {
-      start = file.append(source.asByteBuffer()) - source.byteSize();
+      start = retry.run(() -> file.append(bytes)) - source.byteSize();
     } else {
-      file.write(offset, source.asByteBuffer());
+      retry.run(() -> file.write(offset + bytes.position(), bytes));
     }
     if (handle.bypassesCache()) {
       if ((flags & O_APPEND) != 0 && handles.count(file.inode()) > 1) {
         kernel.invalidatePages(node, Math.min(start, offset)); // a reader's zero-filled last page
       }
       if ((flags & O_DSYNC) != 0) {
-        file.sync(); // the kernel sends no FSYNC for such a handle
+        fsync(id); // the kernel sends no FSYNC for such a handle
       }
     }
   }
@@ -112,7 +119,7 @@ record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, Ker
       default -> throw new Errno(Errno.EOPNOTSUPP, "fallocate mode");
     }
     if ((mode & Libc.FALLOC_KEEP_SIZE) == 0) {
-      file.extend(offset + length);
+      retry.run(() -> file.extend(offset + length));
     }
   }
 
@@ -137,14 +144,15 @@ record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, Ker
         ErrorCode.NOT_FOUND,
         Errno.EOPNOTSUPP,
         () ->
-            handles
-                .file(target)
-                .cloneFrom(handles.file(source), sourceOffset, targetOffset, length));
+            retry.run(() ->
+                handles
+                    .file(target)
+                    .cloneFrom(handles.file(source), sourceOffset, targetOffset, length)));
   }
 
   @Override
   public void fsync(long handle) throws IOException {
-    handles.file(handle).sync();
+    retry.run(handles.file(handle)::sync);
   }
 
   @Override
@@ -154,8 +162,17 @@ record MountFiles(PosixFileSystem posix, Inodes inodes, HandleTable handles, Ker
     }
   }
 
+  /** A mapping can write after the last close(2), so there may be data left to publish. */
   @Override
-  public void release(long handle) {
-    handles.remove(handle).closeInBackground();
+  public void release(long handle) throws IOException {
+    boolean writable = handles.get(handle).writable();
+    OpenFile file = handles.remove(handle);
+    try {
+      if (writable) {
+        retry.run(file::sync);
+      }
+    } finally {
+      file.closeInBackground();
+    }
   }
 }

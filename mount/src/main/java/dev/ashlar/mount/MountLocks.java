@@ -9,11 +9,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
 
 /** Cluster-wide locks. A grant makes the previous holder's writes visible. Thread-safe. */
 final class MountLocks implements LockOperations {
@@ -28,10 +28,11 @@ final class MountLocks implements LockOperations {
    */
   private final Map<LockOwner, Long> owners = new ConcurrentHashMap<>();
 
-  /** Running unlocks of closed files. close(2) does not wait for them, so later requests do. */
-  private final Map<LockOwner, CountDownLatch> releasing = new ConcurrentHashMap<>();
+  private final PendingUnlocks releasing;
 
-  MountLocks(FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel) {
+  MountLocks(
+      FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel, Duration timeout) {
+    this.releasing = new PendingUnlocks(timeout);
     this.locks = locks;
     this.inodes = inodes;
     this.handles = handles;
@@ -48,8 +49,10 @@ final class MountLocks implements LockOperations {
 
   @Override
   public Optional<ByteLock> conflict(Requester requester, ByteLock lock) throws IOException {
+    LockOwner owner = owner(requester, lock.pid());
+    releasing.await(owner.inode());
     return locks
-        .test(owner(requester, lock.pid()), lock.start(), lock.end(), lock.exclusive())
+        .test(owner, lock.start(), lock.end(), lock.exclusive())
         .map(other ->
             new ByteLock(
                 other.start(), other.end(), other.exclusive(), other.local() ? other.pid() : 0));
@@ -58,7 +61,7 @@ final class MountLocks implements LockOperations {
   @Override
   public boolean lock(Requester requester, ByteLock lock, boolean wait) throws IOException {
     LockOwner owner = owner(requester, lock.pid());
-    awaitReleases(owner.inode());
+    releasing.await(owner.inode());
     if (!ErrorNumbers.mapping(
         ErrorCode.TOO_LARGE, Errno.ENOLCK, () -> acquire(owner, lock, wait))) {
       return false;
@@ -80,20 +83,6 @@ final class MountLocks implements LockOperations {
     return true;
   }
 
-  /** Each release ends within the master deadline. */
-  private void awaitReleases(long inode) throws IOException {
-    try {
-      for (Map.Entry<LockOwner, CountDownLatch> release : releasing.entrySet()) {
-        if (release.getKey().inode() == inode) {
-          release.getValue().await();
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted while locking", e);
-    }
-  }
-
   @Override
   public void unlock(Requester requester, ByteLock lock) throws IOException {
     locks.unlock(owner(requester, lock.pid()), lock.start(), lock.end());
@@ -111,15 +100,10 @@ final class MountLocks implements LockOperations {
     AshlarException failure = null;
     for (LockOwner owner : List.copyOf(owners.keySet())) {
       if (owners.remove(owner, handle)) {
-        CountDownLatch done = new CountDownLatch(1);
-        releasing.put(owner, done);
-        try {
+        try (var _ = releasing.begin(owner.inode())) {
           locks.unlock(owner, 0, FileLocks.END);
         } catch (AshlarException e) {
           failure = e;
-        } finally {
-          releasing.remove(owner, done);
-          done.countDown();
         }
       }
     }

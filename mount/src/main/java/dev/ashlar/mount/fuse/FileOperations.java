@@ -37,7 +37,7 @@ public interface FileOperations {
   default void flush(long handle) throws IOException {}
 
   /** Called after the last close(2); nobody waits for it. */
-  void release(long handle);
+  void release(long handle) throws IOException;
 
   /** The start of the next hole or data. */
   default long seek(long handle, long offset, boolean hole) throws IOException {

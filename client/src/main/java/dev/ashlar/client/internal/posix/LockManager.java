@@ -172,9 +172,10 @@ public final class LockManager {
         if (e.code() == ErrorCode.LEASE_LOST) {
           throw e; // the writes are gone already
         }
-        if (lease.isClosed()
-            || (e.code() != ErrorCode.TIMEOUT && e.code() != ErrorCode.UNAVAILABLE)) {
-          file.abandon(e);
+        boolean outage = e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.UNAVAILABLE;
+        boolean closed = lease.isClosed();
+        boolean dropped = (closed || !outage) && file.tryAbandon(e);
+        if (dropped || closed) {
           throw e;
         }
         Waits.sleep(services.world(), PUBLISH_RETRY_MS);

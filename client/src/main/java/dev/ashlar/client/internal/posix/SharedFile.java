@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -120,6 +121,18 @@ public final class SharedFile {
 
   private Mutex.Held enter() throws AshlarException {
     return gate.lock(services.config().masterDeadline());
+  }
+
+  /**
+   * How long a transition waits for earlier operations. Giving up can drop buffered writes, so this
+   * outlasts a slow commit that retries its upload.
+   */
+  private Duration queueLimit() {
+    return services
+        .config()
+        .masterDeadline()
+        .plus(services.config().blockTimeout())
+        .multipliedBy(4);
   }
 
   Handle openForReading() throws AshlarException {
@@ -301,7 +314,7 @@ public final class SharedFile {
           return operation.on(w.file);
         } catch (AshlarException e) {
           if (e.code() == ErrorCode.TOO_LARGE && w.file.isDirty()) {
-            var _ = w.file.fsync(); // the writer may have outrun the write-back
+            var _ = w.file.fsync(queueLimit()); // the writer may have outrun the write-back
           } else if (!abandonIfUnusable(w, e) || e.code() != ErrorCode.LEASE_LOST) {
             throw e;
           }
@@ -382,13 +395,16 @@ public final class SharedFile {
     return unusable;
   }
 
-  /** Drops the unpublished changes. */
-  void abandon(AshlarException cause) throws AshlarException {
-    try (var _ = gate.lock()) {
+  /** Drops the unpublished changes. Returns false if an earlier operation did not end in time. */
+  boolean tryAbandon(AshlarException cause) {
+    try (var _ = gate.lock(queueLimit())) {
       Writing w = writing;
       if (w != null) {
         abandon(w, cause);
       }
+      return true;
+    } catch (AshlarException timeout) {
+      return false;
     }
   }
 
@@ -426,11 +442,11 @@ public final class SharedFile {
   }
 
   private void recall(long epoch) throws AshlarException {
-    try (var _ = gate.lock()) {
+    try (var _ = gate.lock(queueLimit())) {
       Writing w = writing;
       if (w != null && w.lease.epoch() == epoch) {
         try {
-          var _ = w.file.fsync();
+          var _ = w.file.fsync(queueLimit());
         } catch (AshlarException e) {
           var _ = abandonIfUnusable(w, e);
           throw e;
@@ -456,7 +472,7 @@ public final class SharedFile {
   }
 
   void shutDown() throws AshlarException {
-    try (var _ = gate.lock()) {
+    try (var _ = gate.lock(queueLimit())) {
       Writing w = writing;
       boolean intact = handles.stream().allMatch(handle -> handle.failure == null);
       fence(ReadableFile.released(inode));
@@ -477,7 +493,7 @@ public final class SharedFile {
   }
 
   private void leave(Handle handle, boolean lazily) throws AshlarException {
-    try (var _ = gate.lock()) {
+    try (var _ = gate.lock(queueLimit())) {
       handles.remove(handle);
       Writing w = writing;
       if (w == null) {
@@ -488,7 +504,7 @@ public final class SharedFile {
         if (last) {
           finish(w, lazily);
         } else if (w.file.isDirty()) {
-          var _ = w.file.fsync();
+          var _ = w.file.fsync(queueLimit());
         }
       } catch (AshlarException e) {
         if (last || isUnusable(w, e)) {
@@ -503,7 +519,7 @@ public final class SharedFile {
 
   private void finish(Writing w, boolean lazily) throws AshlarException {
     if (lazily) {
-      var _ = w.file.fsync();
+      var _ = w.file.fsync(queueLimit());
       retire(w);
       if (handles.isEmpty()) {
         w.lease.releasedByCommit();
