@@ -107,8 +107,10 @@ final class BenchCluster implements AutoCloseable {
     return process;
   }
 
-  void destroyDisk(int server) throws IOException {
-    deleteTree(dir.resolve("servers/server-" + server + "/disk-1"));
+  void destroyDisk(String server) throws IOException {
+    Path disk = dir.resolve("servers/" + server + "/disk-1");
+    // Renamed first, so that a running server cannot add files during the deletion.
+    deleteTree(Files.move(disk, dir.resolve("destroyed-disk")));
   }
 
   static void deleteTree(Path root) throws IOException {

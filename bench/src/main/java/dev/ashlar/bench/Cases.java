@@ -17,7 +17,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -364,50 +363,6 @@ final class Cases {
         .flatMap(block -> disks.stream().filter(disk -> disk.id() == block.disk()))
         .map(ClusterStatus.Disk::server)
         .toList();
-  }
-
-  void rebuild() throws IOException {
-    needBig();
-    try (AshlarFileSystem files = connect()) {
-      ClusterStatus before = files.status();
-      ClusterStatus.Disk lost =
-          before.disks().stream()
-              .filter(d -> d.server().equals("server-1"))
-              .findFirst()
-              .orElseThrow();
-      Usage usage = clusterUsage();
-      cluster.kill("server-1").join();
-      cluster.destroyDisk(1);
-      long start = System.nanoTime();
-      cluster.up();
-      List<Double> rates = new ArrayList<>();
-      long first = 0;
-      while (true) {
-        ClusterStatus now = files.status();
-        boolean known =
-            now.disks().stream().noneMatch(d -> d.id() == lost.id() && !d.state().equals("failed"));
-        if (known && first == 0) {
-          first = System.nanoTime();
-        }
-        if (known
-            && now.redundancy().missingBlocks() == 0
-            && now.redundancy().whole() == now.redundancy().chunks()
-            && now.rebuild().pendingBlocks() == 0) {
-          break;
-        }
-        rates.add(now.rebuild().bytesPerSecond() / 1e6);
-        if (System.nanoTime() - start > 300e9) {
-          throw new IOException("Redundancy was not restored after 300 s");
-        }
-        java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
-      }
-      double seconds = (System.nanoTime() - first) / 1e9;
-      out.accept(
-          moved("rebuild of a lost disk", lost.usedBytes(), seconds, 0, usage)
-              .with("from-kill-s", (System.nanoTime() - start) / 1e9)
-              .with("lost-MiB", lost.usedBytes() / MIB)
-              .with("peak-MB/s", rates.stream().mapToDouble(d -> d).max().orElse(0)));
-    }
   }
 
   void memory() throws IOException {

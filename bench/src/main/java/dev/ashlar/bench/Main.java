@@ -203,7 +203,7 @@ public final class Main {
           case "mixed" -> new MixedCase(settings, cluster, out).run();
           case "tail" -> new TailCase(settings, cluster, out).run(all.needBig());
           case "degraded" -> all.degraded();
-          case "rebuild" -> all.rebuild();
+          case "rebuild" -> new RebuildCase(settings, cluster, out).run(source);
           case "failover" -> new FailoverCase(settings, cluster, out).run();
           case "machine" -> new MachineCase(settings, out).run(source);
           case "start" -> new StartCase(settings, cluster, out).run(source);

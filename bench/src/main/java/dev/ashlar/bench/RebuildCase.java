@@ -1,0 +1,185 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileReader;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ClusterStatus.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Fills every disk to about {@code --size}, then deletes two disks under their running servers, one
+ * after the other. The first is rebuilt on an idle cluster with a cold page cache, the second while
+ * a client reads a file in a loop. A rebuild is timed from the moment the leader lists the disk as
+ * failed until redundancy is complete.
+ */
+@NullMarked
+final class RebuildCase {
+  private static final String DIRECTORY = "/rebuild";
+  private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long TIMEOUT_SECONDS = 300;
+
+  /** Gets to warm up the client and the page cache, and again to measure the undisturbed rate. */
+  private static final int GETS = 5;
+
+  private final Settings settings;
+  private final BenchCluster cluster;
+  private final Consumer<Result> out;
+  private final List<String> serversWithoutDisk = new ArrayList<>();
+
+  /** Runs between two polls of the cluster's status. */
+  private interface Activity {
+    void run() throws IOException;
+  }
+
+  RebuildCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
+    this.settings = settings;
+    this.cluster = cluster;
+    this.out = out;
+  }
+
+  void run(Path source) throws IOException {
+    Policy policy = Policy.parse(settings.policy());
+    int spareServers = settings.servers() - policy.width();
+    cluster.run("mkdir", DIRECTORY);
+    for (int i = 0; i < settings.servers() * policy.k() / policy.width(); i++) {
+      cluster.run("put", source.toString(), DIRECTORY + "/" + i);
+    }
+    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      rebuildIdle(files, spareServers < 1);
+      rebuildDuringGets(files, spareServers < 2);
+    }
+    cluster.run("rm", "-r", DIRECTORY);
+    replaceDisks();
+  }
+
+  private void rebuildIdle(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
+    cluster.sync();
+    Cases.dropCaches();
+    long rebuiltBefore = files.status().rebuild().doneBytes();
+    loseFullestDisk(files, needsNewDisk);
+    long startNs = System.nanoTime();
+    Usage before = cluster.usage();
+    long bytes = awaitRebuild(files, rebuiltBefore, RebuildCase::sleep);
+    double seconds = (System.nanoTime() - startNs) / 1e9;
+    Usage used = cluster.usage().since(before);
+    out.accept(
+        Result.of("rebuild of a lost disk")
+            .with("MB/s", bytes / 1e6 / seconds)
+            .with("s", seconds)
+            .with("cpu-s/GiB", used.cpuSeconds() * (1 << 30) / bytes)
+            .with("lost-MiB", (double) bytes / (1 << 20))
+            .with("wire-MiB", (double) used.wireBytes() / (1 << 20))
+            .with("flushes", (double) used.disk().flushes()));
+  }
+
+  private void rebuildDuringGets(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
+    getRate(files);
+    double undisturbed = getRate(files);
+    long rebuiltBefore = files.status().rebuild().doneBytes();
+    loseFullestDisk(files, needsNewDisk);
+    // Gets before the first rebuilt block would count as disturbed without being so.
+    long early =
+        await(files, s -> s.rebuild().doneBytes() > rebuiltBefore, () -> get(files, new Flow()))
+                .rebuild()
+                .doneBytes()
+            - rebuiltBefore;
+    Flow flow = new Flow();
+    long bytes = awaitRebuild(files, rebuiltBefore, () -> get(files, flow)) - early;
+    double seconds = flow.end().seconds();
+    double rate = flow.bytes() / 1e6 / seconds;
+    out.accept(
+        Result.of("get during a rebuild")
+            .with("MB/s", rate)
+            .with("undisturbed-MB/s", undisturbed)
+            .with("ratio", rate / undisturbed)
+            .with("rebuild-MB/s", bytes / 1e6 / seconds)
+            .with("s", seconds));
+  }
+
+  private static double getRate(AshlarFileSystem files) throws IOException {
+    Flow flow = new Flow();
+    for (int i = 0; i < GETS; i++) {
+      get(files, flow);
+    }
+    return flow.bytes() / 1e6 / flow.end().seconds();
+  }
+
+  private static void get(AshlarFileSystem files, Flow flow) throws IOException {
+    try (FileReader reader = files.reader(DIRECTORY + "/0")) {
+      reader.transferTo(flow);
+    }
+  }
+
+  /**
+   * Returns when the leader knows of the loss.
+   *
+   * @param needsNewDisk whether the remaining disks are too few for the policy
+   */
+  private void loseFullestDisk(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
+    Disk lost =
+        await(files, s -> s.disks().stream().anyMatch(d -> d.blocks() > 0), RebuildCase::sleep)
+            .disks()
+            .stream()
+            .filter(d -> d.state().equals("up"))
+            .max(Comparator.comparingLong(Disk::blocks))
+            .orElseThrow();
+    cluster.destroyDisk(lost.server());
+    serversWithoutDisk.add(lost.server());
+    if (needsNewDisk) {
+      replaceDisks();
+    }
+    await(
+        files,
+        s -> s.disks().stream().noneMatch(d -> d.id() == lost.id() && !d.state().equals("failed")),
+        RebuildCase::sleep);
+  }
+
+  /** Restarts the servers that lost their disk, which then format a new one. */
+  private void replaceDisks() throws IOException {
+    for (String server : serversWithoutDisk) {
+      cluster.kill(server).join();
+    }
+    serversWithoutDisk.clear();
+    cluster.up();
+  }
+
+  /** Returns the bytes rebuilt. */
+  private static long awaitRebuild(AshlarFileSystem files, long rebuiltBefore, Activity meanwhile)
+      throws IOException {
+    Predicate<ClusterStatus> complete =
+        s ->
+            s.rebuild().doneBytes() > rebuiltBefore
+                && s.redundancy().missingBlocks() == 0
+                && s.redundancy().whole() == s.redundancy().chunks();
+    return await(files, complete, meanwhile).rebuild().doneBytes() - rebuiltBefore;
+  }
+
+  private static ClusterStatus await(
+      AshlarFileSystem files, Predicate<ClusterStatus> condition, Activity meanwhile)
+      throws IOException {
+    long startNs = System.nanoTime();
+    while (System.nanoTime() - startNs < TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
+      meanwhile.run();
+      ClusterStatus status = files.status();
+      if (condition.test(status)) {
+        return status;
+      }
+    }
+    throw new IOException("Redundancy was not restored after " + TIMEOUT_SECONDS + " s");
+  }
+
+  private static void sleep() {
+    LockSupport.parkNanos(POLL_NS);
+  }
+}
