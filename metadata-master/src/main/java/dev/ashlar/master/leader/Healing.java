@@ -22,12 +22,15 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
+import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
@@ -54,7 +57,10 @@ final class Healing {
   /**
    * Tasks that may wait per server beyond its free slots, so that it never idles between two plans.
    */
-  private static final int AHEAD = 4;
+  private static final int AHEAD = 8;
+
+  /** Rebuilt blocks in one log command. */
+  private static final int MAX_BATCH = 256;
 
   private final Metadata metadata;
   private final Liveness liveness;
@@ -68,6 +74,16 @@ final class Healing {
   private final AtomicLong movedBlocks = new AtomicLong();
   private final Map<BlockKey, Purpose> busy = new HashMap<>();
   private final Map<BlockKey, Failure> failed = new HashMap<>();
+
+  /** Rebuilt blocks that the next round records in the log. They count as busy until then. */
+  private final List<DiskBlock> unrecorded = new ArrayList<>();
+
+  /** Keeps the proposal of a batch ahead of a later report that one of its blocks is bad. */
+  private final Object recording = new Object();
+
+  /** Servers for which the last round had more tasks than room. */
+  private final Set<String> backlogged = ConcurrentHashMap.newKeySet();
+
   private final Rate rate;
   private volatile HealingPlanner.Totals totals =
       new HealingPlanner.Totals(0, 0, 0, 0, 0, 0, 0, 0, List.of(), 0);
@@ -105,6 +121,7 @@ final class Healing {
 
   /** Updates the totals without rebuilding or moving anything. */
   void survey(Topology topology) {
+    recordRebuilt();
     ClusterView view = strays.within(liveness.snapshot());
     totals =
         metadata
@@ -116,6 +133,7 @@ final class Healing {
 
   /** One round. */
   void run(Topology topology) {
+    recordRebuilt();
     ClusterView view = strays.within(liveness.snapshot());
     long now = clock.getAsLong();
     forget(now);
@@ -175,9 +193,17 @@ final class Healing {
   private LongPredicate room() {
     Map<String, Integer> room = liveness.freeSlots();
     room.replaceAll((server, free) -> free + AHEAD - board.waitingRebuilds(server));
+    backlogged.clear();
     return disk -> {
       String server = liveness.liveServer(disk);
-      return server != null && room.merge(server, -1, Integer::sum) >= 0;
+      if (server == null) {
+        return false;
+      }
+      boolean fits = room.merge(server, -1, Integer::sum) >= 0;
+      if (!fits) {
+        backlogged.add(server);
+      }
+      return fits;
     };
   }
 
@@ -235,19 +261,53 @@ final class Healing {
     } else {
       rate.add(Math.max(bytes, t.bytes()));
     }
-    LogCommand done =
-        new LogCommand.BlocksRebuilt(List.of(new DiskBlock(t.group(), t.block(), t.disk())));
-    var _ =
-        metadata
-            .propose(done)
-            .whenComplete((reply, error) -> {
-              synchronized (this) {
-                busy.remove(t.block());
-                failed.remove(t.block());
-              }
-              liveness.compareSoon(strays.settled(t.block()));
-              poke.run();
-            });
+    synchronized (recording) {
+      unrecorded.add(new DiskBlock(t.group(), t.block(), t.disk()));
+      if (unrecorded.size() == MAX_BATCH) {
+        recordRebuilt();
+      }
+    }
+  }
+
+  /** Call after the results of a heartbeat were taken, and before its bad blocks are. */
+  void heard(Heartbeat heartbeat) {
+    boolean hasResults = !heartbeat.results().isEmpty();
+    if (!heartbeat.bad().isEmpty() || hasResults && board.runningRebuilds() == 0) {
+      recordRebuilt();
+    }
+    if (hasResults && backlogged.contains(heartbeat.server())) {
+      poke.run();
+    }
+  }
+
+  /**
+   * Proposes one command for all blocks rebuilt since the last call. If it is lost, their tasks are
+   * repeated and find the blocks in place.
+   */
+  private void recordRebuilt() {
+    synchronized (recording) {
+      if (!unrecorded.isEmpty()) {
+        List<DiskBlock> batch = List.copyOf(unrecorded);
+        unrecorded.clear();
+        var _ =
+            metadata
+                .propose(new LogCommand.BlocksRebuilt(batch))
+                .whenComplete((_, _) -> recorded(batch));
+      }
+    }
+  }
+
+  private void recorded(List<DiskBlock> batch) {
+    synchronized (this) {
+      for (DiskBlock rebuilt : batch) {
+        busy.remove(rebuilt.block());
+        failed.remove(rebuilt.block());
+      }
+    }
+    batch.forEach(rebuilt -> liveness.compareSoon(strays.settled(rebuilt.block())));
+    if (board.runningRebuilds() == 0) {
+      poke.run(); // to promote the replacements
+    }
   }
 
   private void fail(RebuildTask t, String why) {

@@ -251,6 +251,7 @@ public final class Leader {
     reports.doubt(h.bad());
     h.results().forEach(board::result);
     board.listed(h.server(), h.beat(), h.tasks());
+    healing.heard(h);
     reports.bad(h.server(), h.bad());
     return new MasterReply.Orders(
             topology.cluster().cluster(),

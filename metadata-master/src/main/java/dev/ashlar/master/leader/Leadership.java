@@ -64,9 +64,10 @@ public final class Leadership implements AutoCloseable {
 
   private void run() {
     long next = world.nanoTime();
+    boolean poked = false; // stays set until the run that it asks for
     while (running) {
       try {
-        boolean poked = pokes.await(TimeUnit.MILLISECONDS.toNanos(WATCH_MS));
+        poked |= pokes.await(TimeUnit.MILLISECONDS.toNanos(WATCH_MS));
         long now = world.nanoTime();
         if (watch()) {
           next = now;
@@ -74,6 +75,7 @@ public final class Leadership implements AutoCloseable {
         Leader l = leader;
         if (l != null && (now - next >= 0 || poked && now - next >= GATHER_NS - DUTY_NS)) {
           next = now + DUTY_NS;
+          poked = false;
           l.run();
         }
       } catch (InterruptedException e) {

@@ -21,6 +21,7 @@ import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
@@ -273,6 +274,33 @@ final class LeaderTest {
     MasterReply.Layout layout =
         (MasterReply.Layout) c.call(new MasterRequest.GetLayout(o.attr().inode(), 0, 1, 0));
     assertEquals(spare.disk, layout.chunks().getFirst().blocks().getFirst().disk());
+  }
+
+  @Test
+  void aBatchedRebuildResultDoesNotOverrideALaterReportOfDamage() throws Exception {
+    TestCluster.Client client = c.new Client(7);
+    List<BadBlock> damaged = new ArrayList<>();
+    for (String name : List.of("f", "g")) {
+      MasterReply.Opened o = staged(client);
+      commit(client, o, name);
+      ChunkPlace p = o.chunks().getFirst();
+      FakeServer s = holder(p.blocks().getFirst().disk());
+      BlockKey block = new BlockKey(p.chunk(), p.version(), 0);
+      damaged.add(new BadBlock(block, s.disk, "does not match its checksum"));
+      s.bad.add(damaged.getLast());
+      await("a rebuild", () -> tasks(s, Task.Rebuild.class).anyMatch(t -> t.block().equals(block)));
+    }
+    // The second rebuild keeps running, so the result of the first waits for a batch.
+    BadBlock again = damaged.getFirst();
+    FakeServer s = holder(again.disk());
+    Task first = tasks(s, Task.Rebuild.class).findFirst().orElseThrow();
+    s.tasks.remove(first);
+    s.results.add(new MasterRequest.TaskResult(first.id(), "", 1));
+    s.bad.add(again);
+    await(
+        "a second rebuild",
+        () -> tasks(s, Task.Rebuild.class).anyMatch(t -> t.block().equals(again.block())));
+    assertEquals(2, status().redundancy().missingBlocks());
   }
 
   @Test
