@@ -35,6 +35,9 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   /** News within this time share a heartbeat. */
   private static final long GATHER_MS = 5;
 
+  /** The first pause of a server that has run out of tasks; about one planning round. */
+  private static final long FOLLOW_UP_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
   private final String server;
   private final World world;
   private final RpcSender client;
@@ -46,6 +49,8 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   private final World.Signal nudges;
   private World.@Nullable Running thread;
   private int starting = STARTING;
+  private long nextPauseNs;
+  private boolean rebuilding;
   private volatile boolean stopping;
   private volatile String leader = "";
   private volatile boolean connected;
@@ -67,6 +72,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     server = config.name();
     this.client = client;
     period = config.timing().heartbeat();
+    nextPauseNs = period.toNanos();
     this.outbox = outbox;
     this.heartbeat = heartbeat;
     this.orders = orders;
@@ -106,7 +112,9 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   /** Shorter at first: a cluster that starts soon has a leader. */
   private long pauseNs() {
     if (connected || starting == 0) {
-      return period.toNanos();
+      long pauseNs = Math.min(nextPauseNs, period.toNanos());
+      nextPauseNs = 2 * pauseNs;
+      return pauseNs;
     }
     starting--;
     return Math.min(period.toNanos(), STARTING_NS);
@@ -129,7 +137,8 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
       Outbox.Batch batch = outbox.next();
       String master = guess.current();
       try {
-        MasterReply reply = send(master, heartbeat.apply(batch), HEARTBEAT_LIMIT);
+        MasterRequest.Heartbeat sent = heartbeat.apply(batch);
+        MasterReply reply = send(master, sent, HEARTBEAT_LIMIT);
         if (!(reply instanceof MasterReply.Orders o)) {
           throw new AshlarException(
               ErrorCode.INTERNAL,
@@ -143,6 +152,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
         leader = master;
         boolean more = outbox.told(batch);
         obey(o);
+        followUp(sent, o);
         connected = true;
         starting = 0;
         return more;
@@ -161,6 +171,17 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     leader = "";
     connected = false;
     return false;
+  }
+
+  /** A server that completes its rebuilds before the leader has planned more asks again soon. */
+  private void followUp(MasterRequest.Heartbeat sent, MasterReply.Orders answer) {
+    if (answer.tasks().stream().anyMatch(task -> task instanceof MasterReply.Task.Rebuild)) {
+      rebuilding = true;
+      nextPauseNs = period.toNanos();
+    } else if (rebuilding && sent.tasks().length <= sent.results().size()) {
+      rebuilding = false;
+      nextPauseNs = FOLLOW_UP_NS;
+    }
   }
 
   private void obey(MasterReply.Orders o) {

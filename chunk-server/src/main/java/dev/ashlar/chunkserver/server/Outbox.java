@@ -36,10 +36,13 @@ final class Outbox {
   record Batch(List<TaskResult> results, List<BadBlock> bad) {}
 
   void ended(TaskResult result) {
-    synchronized (this) {
-      results.put(result.task(), result);
-    }
+    endedQuietly(result);
     news.run();
+  }
+
+  /** Adds a result to the next heartbeat without asking for one. */
+  synchronized void endedQuietly(TaskResult result) {
+    results.put(result.task(), result);
   }
 
   /** Returns false if too much waits: then it is forgotten here. */

@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
@@ -109,8 +110,11 @@ final class TaskRunner {
 
   /** More rebuilds that this server would take now. */
   synchronized int freeSlots() {
-    int taken = (int) targets.keySet().stream().filter(t -> !work.hangs(t.disk())).count();
-    return Math.max(0, slots * (1 + AHEAD_PER_SLOT) - taken);
+    return Math.max(0, slots * (1 + AHEAD_PER_SLOT) - openRebuilds());
+  }
+
+  private int openRebuilds() {
+    return (int) targets.keySet().stream().filter(t -> !work.hangs(t.disk())).count();
   }
 
   /**
@@ -156,9 +160,9 @@ final class TaskRunner {
         job -> rebuilds.execute(task.disk(), job),
         () -> {
           Ended ended = goes(target) ? Ended.GOING : attempt(() -> inSlot(task));
-          tell(finished(target), ended);
+          finish(target, ended);
         },
-        () -> tell(finished(target), Ended.BUSY));
+        () -> finish(target, Ended.BUSY));
   }
 
   private long inSlot(Task.Rebuild task) throws AshlarException {
@@ -191,9 +195,21 @@ final class TaskRunner {
     return free;
   }
 
-  private synchronized List<Long> finished(Target target) {
-    List<Long> ids = targets.remove(target);
-    return ids == null ? List.of() : ids;
+  /**
+   * While enough rebuilds are queued, successes wait for the next heartbeat, because a heartbeat
+   * per block would cost both sides more than a small block does.
+   */
+  private synchronized void finish(Target target, Ended ended) {
+    List<Long> ids = Objects.requireNonNull(targets.remove(target));
+    int left = openRebuilds();
+    if (!ended.outcome().isEmpty() || left == slots || left == 0) {
+      tell(ids, ended);
+      return;
+    }
+    for (long id : ids) {
+      outbox.endedQuietly(new TaskResult(id, "", ended.bytes()));
+      known.remove(id);
+    }
   }
 
   private synchronized boolean goes(Target target) {

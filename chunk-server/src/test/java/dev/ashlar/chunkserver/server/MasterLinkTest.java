@@ -110,6 +110,29 @@ class MasterLinkTest {
   }
 
   @Test
+  void aServerThatRanOutOfRebuildsAsksAgainBeforeThePeriodEnds() throws Exception {
+    long task = f.master.taskId();
+    f.master.order(
+        "s1",
+        new Task.Rebuild(
+            task,
+            new BlockKey(1, 1, 0),
+            1,
+            1,
+            "mirror-2",
+            1,
+            List.of(),
+            new int[0],
+            f.master.readAll()));
+    ChunkServerConfig.Timing hourly =
+        ChunkServerConfig.Timing.DEFAULT.withHeartbeat(Duration.ofHours(1));
+    try (ChunkServer _ = ChunkServer.start(f.config("s1", 1).withTiming(hourly))) {
+      assertTrue(f.master.result(task).outcome().startsWith("INVALID"));
+      assertEquals(0, f.master.heartbeat("s1", h -> h.beat() >= 6).tasks().length);
+    }
+  }
+
+  @Test
   void heartbeats_go_on_when_no_thread_can_be_started() throws Exception {
     AtomicInteger beats = new AtomicInteger();
     CountDownLatch obeyed = new CountDownLatch(3);

@@ -87,12 +87,35 @@ class TaskRunnerTest {
   }
 
   private List<TaskResult> results(int count) throws InterruptedException {
-    for (int i = 0; i < count; i++) {
+    while (outbox.next().results().size() < count) {
       assertEquals(true, news.poll(30, TimeUnit.SECONDS));
     }
     List<TaskResult> results = outbox.next().results();
     assertEquals(count, results.size());
     return results;
+  }
+
+  @Test
+  void aFullQueueAsksForHeartbeatsOnlyWhenLowAndWhenEmpty() throws Exception {
+    AtomicInteger heartbeats = new AtomicInteger();
+    Outbox counted =
+        new Outbox(() -> {
+          heartbeats.incrementAndGet();
+          news.add(true);
+        });
+    TaskRunner runner =
+        new TaskRunner("counted", 2, 1, new GatedWork(), counted, RealWorld.INSTANCE);
+    for (int i = 1; i <= 8; i++) {
+      runner.accept(rebuild(i, i, 1));
+    }
+    gate.release(6);
+    assertEquals(true, news.poll(30, TimeUnit.SECONDS));
+    assertEquals(6, counted.next().results().size());
+    gate.release(2);
+    assertEquals(true, news.poll(30, TimeUnit.SECONDS));
+    assertEquals(8, counted.next().results().size());
+    assertTrue(runner.stop());
+    assertEquals(2, heartbeats.get());
   }
 
   @Test
