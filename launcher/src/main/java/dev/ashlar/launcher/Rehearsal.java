@@ -66,7 +66,7 @@ final class Rehearsal implements AutoCloseable {
         new ClusterSettings(
             ClusterSettings.firstNames(MASTERS),
             SERVERS,
-            1,
+            RebuildScene.DISKS_PER_SERVER,
             "rs-2-1",
             FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + SERVERS),
             false,
@@ -94,6 +94,7 @@ final class Rehearsal implements AutoCloseable {
       keep(
           Kind.LIGHT,
           record(Kind.LIGHT, List.of(COMMAND, directory.root().toString(), settings.address())));
+      RebuildScene.play(settings.address(), directory.disk(server.name(), 1));
       masterProcess.destroy();
       serverProcess.destroy();
     }
