@@ -31,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +68,7 @@ final class ChunkHandler implements RpcHandler {
   private final ClientLoad load;
   private final Consumer<DiskBlock> suspects;
   private final DiskThreads lookups;
+  private final BackgroundReads backgroundReads;
   private final QuietLog quiet;
   private final AuditLog audit;
   private final RpcSender servers;
@@ -83,6 +85,7 @@ final class ChunkHandler implements RpcHandler {
       TokenGate gate,
       Disks disks,
       ClientLoad load,
+      BackgroundWindow window,
       Consumer<DiskBlock> suspects,
       RpcSender servers,
       World world) {
@@ -96,6 +99,7 @@ final class ChunkHandler implements RpcHandler {
     this.load = load;
     quiet = new QuietLog(LOG, TimeUnit.SECONDS.toNanos(10), world::nanoTime);
     lookups = new DiskThreads(world, server + "-lookup", LOOKUP_THREADS, LOOKUPS_WAITING);
+    backgroundReads = new BackgroundReads(server, window, world);
   }
 
   @Override
@@ -164,6 +168,7 @@ final class ChunkHandler implements RpcHandler {
               w.crcs(),
               (w.token().rights() & BlockToken.USE_RESERVE) == 0);
       int bytes = payload.readableBytes();
+      load.note(bytes);
       answer =
           w.seal()
               ? disk.lane().submit(bytes, () -> store.writeAndSeal(where, payload.nioBuffers()))
@@ -217,7 +222,6 @@ final class ChunkHandler implements RpcHandler {
           ErrorCode.BAD_TOKEN,
           "Refused: a write token needs a lease epoch, but this one has " + token.epoch());
     }
-    load.note();
     return disks.inService(disk);
   }
 
@@ -261,7 +265,7 @@ final class ChunkHandler implements RpcHandler {
       if (data == null) {
         return false;
       }
-      note(r.token());
+      note(r);
       request.reply(data, copy.writerIndex(into.position() - start).retain());
     } catch (AshlarException e) {
       fail(request, e);
@@ -306,7 +310,7 @@ final class ChunkHandler implements RpcHandler {
 
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
-    note(r.token());
+    note(r);
     BlockBytes bytes = disks.serving(r.disk()).locate(r.block(), r.offset(), r.length());
     boolean passed = false;
     try {
@@ -407,9 +411,13 @@ final class ChunkHandler implements RpcHandler {
    * Reads under a token for every chunk are background work of other servers, to which nobody
    * yields.
    */
-  private void note(BlockToken token) {
-    if (token.chunk() != BlockToken.ANY_CHUNK) {
-      load.note();
+  private static boolean isBackground(ChunkRequest.ReadBlock read) {
+    return read.token().chunk() == BlockToken.ANY_CHUNK;
+  }
+
+  private void note(ChunkRequest.ReadBlock read) {
+    if (!isBackground(read)) {
+      load.note(read.length());
     }
   }
 
@@ -440,8 +448,12 @@ final class ChunkHandler implements RpcHandler {
   }
 
   private void run(RpcRequest request, long disk, Lookup job) {
+    BiConsumer<Long, Runnable> threads =
+        request.message() instanceof ChunkRequest.ReadBlock read && isBackground(read)
+            ? backgroundReads::execute
+            : lookups::execute;
     try {
-      lookups.execute(
+      threads.accept(
           disk,
           () -> {
             try {
@@ -482,6 +494,7 @@ final class ChunkHandler implements RpcHandler {
 
   /** Answers what waits, and waits a while for that. Returns whether all has ended. */
   boolean stop() {
-    return lookups.finish();
+    boolean backgroundEnded = backgroundReads.stop();
+    return lookups.finish() && backgroundEnded;
   }
 }

@@ -140,6 +140,8 @@ public final class ChunkServer implements AutoCloseable {
               config.rebuild().busyBytesPerSecond(),
               load::busy,
               world::nanoTime);
+      BackgroundWindow window =
+          new BackgroundWindow(config.rebuild(), load::heavy, gate::leaderClockMs);
       RpcPeers peers = new RpcPeers(others, config.rebuild().slowSource());
       parityVerifier = new ParityVerifier(peers, Codes::of, world);
       Work work =
@@ -149,7 +151,7 @@ public final class ChunkServer implements AutoCloseable {
           new TaskRunner(
               config.name(), config.rebuild().slots(), config.disks().size(), work, outbox, world);
       ChunkHandler requests =
-          new ChunkHandler(config.name(), gate, disks, load, this::suspect, others, world);
+          new ChunkHandler(config.name(), gate, disks, load, window, this::suspect, others, world);
       MasterLink l = new MasterLink(world, config, masters, outbox, this::heartbeat, this::obey);
       reporter = new BlockReporter(config.name(), l, tasks, world, config.reportBlocks());
       own(l);

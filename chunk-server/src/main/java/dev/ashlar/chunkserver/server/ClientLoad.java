@@ -2,23 +2,56 @@ package dev.ashlar.chunkserver.server;
 
 import java.util.function.LongSupplier;
 
-/** Whether clients were served just now: background work yields to them. Thread-safe. */
+/** Tracks recent client traffic, so that background work can yield to it. Thread-safe. */
 final class ClientLoad {
   private static final long RECENT_NS = 100_000_000;
 
+  /** A small request counts as this many bytes. */
+  private static final int MIN_REQUEST_BYTES = 32 << 10;
+
+  /** This many bytes within one interval are heavy load: 8 MiB or 256 requests a second. */
+  private static final int HEAVY_BYTES = 4 << 20;
+
+  private static final long INTERVAL_NS = 500_000_000;
+
   private final LongSupplier clockNs;
-  private volatile long lastNs;
+  private long lastNs;
+  private long intervalStartNs;
+  private long intervalBytes;
+  private long heavyUntilNs;
 
   ClientLoad(LongSupplier clockNs) {
     this.clockNs = clockNs;
-    lastNs = clockNs.getAsLong() - 2 * RECENT_NS;
+    intervalStartNs = clockNs.getAsLong();
+    heavyUntilNs = intervalStartNs;
+    lastNs = intervalStartNs - RECENT_NS;
   }
 
+  /** Records a client request with little or no payload. */
   void note() {
-    lastNs = clockNs.getAsLong();
+    note(0);
   }
 
-  boolean busy() {
+  /** Records a client request that reads or writes this many bytes. */
+  synchronized void note(int bytes) {
+    lastNs = clockNs.getAsLong();
+    if (lastNs - intervalStartNs >= INTERVAL_NS) {
+      intervalStartNs = lastNs;
+      intervalBytes = 0;
+    }
+    intervalBytes += Math.max(bytes, MIN_REQUEST_BYTES);
+    if (intervalBytes >= HEAVY_BYTES) {
+      heavyUntilNs = lastNs + INTERVAL_NS;
+    }
+  }
+
+  /** Whether any client was served just now. */
+  synchronized boolean busy() {
     return clockNs.getAsLong() - lastNs < RECENT_NS;
+  }
+
+  /** Whether clients ask for so much that they compete with background work for throughput. */
+  synchronized boolean heavy() {
+    return clockNs.getAsLong() - heavyUntilNs < 0;
   }
 }

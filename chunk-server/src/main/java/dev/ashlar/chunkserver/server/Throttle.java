@@ -8,8 +8,8 @@ import java.util.function.LongSupplier;
  * callers wait the time they are told. Thread-safe.
  */
 final class Throttle {
-  /** Unused time that may be saved up. */
-  private static final long BURST_NS = 100_000_000;
+  /** Unused time that may be saved up: enough to bridge the gap between two windows. */
+  private static final long BURST_NS = BackgroundWindow.PERIOD_MS * 1_000_000;
 
   private final double idleRate;
   private final double busyRate;

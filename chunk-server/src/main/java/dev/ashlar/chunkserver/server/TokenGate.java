@@ -58,6 +58,11 @@ final class TokenGate {
     aheadMs = leaderMs == 0 ? 0 : leaderMs - clockMs.getAsLong();
   }
 
+  /** The leader's wall clock as estimated from the last heartbeat. */
+  long leaderClockMs() {
+    return clockMs.getAsLong() + aheadMs;
+  }
+
   /**
    * Whether the caller may read this block: the right, the chunk (or all), and no version above the
    * token's.

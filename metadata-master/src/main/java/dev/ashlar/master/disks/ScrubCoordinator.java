@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
@@ -69,10 +70,13 @@ public final class ScrubCoordinator {
   private ScrubReply locate(ScrubRequest.Locate asked, Tables tables, Tokens tokens) {
     GroupRow group = tables.group(asked.group());
     ChunkRow row = tables.chunkById(asked.group(), asked.chunk());
+    // Chunk servers recognize background reads by a token for any chunk.
+    Tokens background =
+        (_, _, rights, _, _) -> tokens.issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, rights, 0, 0);
     return group == null || row == null
         ? new ScrubReply.Located("", null)
         : new ScrubReply.Located(
-            group.policy(), Places.reading(0, row, group, view, tokens, false));
+            group.policy(), Places.reading(0, row, group, view, background, false));
   }
 
   private ScrubReply.Status status(Topology topology) {

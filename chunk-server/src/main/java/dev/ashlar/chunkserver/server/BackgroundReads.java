@@ -1,0 +1,51 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.protocol.World;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Runs the reads of rebuilds and scrubs within the {@link BackgroundWindow}. They have their own
+ * threads, so that a client's read never queues behind them. Thread-safe.
+ */
+@NullMarked
+final class BackgroundReads {
+  private static final int THREADS_PER_DISK = 2;
+  private static final int QUEUE_PER_DISK = 4_096;
+
+  private final BackgroundWindow window;
+  private final World world;
+  private final DiskThreads threads;
+
+  BackgroundReads(String server, BackgroundWindow window, World world) {
+    this.window = window;
+    this.world = world;
+    threads = new DiskThreads(world, server + "-background", THREADS_PER_DISK, QUEUE_PER_DISK);
+  }
+
+  /** Queues a read as {@link DiskThreads#execute} does. */
+  void execute(long disk, Runnable read) {
+    long queuedAtNs = world.nanoTime();
+    threads.execute(
+        disk,
+        () -> {
+          awaitWindow(queuedAtNs);
+          read.run();
+        });
+  }
+
+  private void awaitWindow(long queuedAtNs) {
+    long delayNs = window.delayNs(world.nanoTime() - queuedAtNs);
+    if (delayNs > 0) {
+      try {
+        world.sleep(delayNs);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt(); // the read fails and reports that to its caller
+      }
+    }
+  }
+
+  /** Completes the queued reads. Returns whether all threads have ended. */
+  boolean stop() {
+    return threads.finish();
+  }
+}

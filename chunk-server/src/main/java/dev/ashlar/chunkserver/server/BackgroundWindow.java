@@ -1,0 +1,50 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Confines background I/O to the start of every period while client load is heavy. Unlike a byte
+ * rate, a share of time protects clients on hardware of any speed. The periods follow the leader's
+ * clock: a striped read is as slow as its slowest server, so all servers must pause together.
+ * Thread-safe.
+ */
+@NullMarked
+final class BackgroundWindow {
+  static final long PERIOD_MS = 500;
+
+  /** Keeps a rebuild advancing under any client load. */
+  private static final double MIN_SHARE = 0.25;
+
+  /** Leaves a delayed read enough of its timeout to complete. */
+  private final long maxQueuedNs;
+
+  private final long openMs;
+  private final BooleanSupplier heavyLoad;
+  private final LongSupplier leaderClockMs;
+
+  /** The window's share of the period is the busy rate's share of the full rate. */
+  BackgroundWindow(RebuildLimits limits, BooleanSupplier heavyLoad, LongSupplier leaderClockMs) {
+    double share = (double) limits.busyBytesPerSecond() / limits.bytesPerSecond();
+    openMs = Math.round(PERIOD_MS * Math.clamp(share, MIN_SHARE, 1));
+    maxQueuedNs = limits.slowSource().toNanos() / 3;
+    this.heavyLoad = heavyLoad;
+    this.leaderClockMs = leaderClockMs;
+  }
+
+  /**
+   * Returns how long background work must wait before it starts.
+   *
+   * @param queuedNs how long it has waited already
+   */
+  long delayNs(long queuedNs) {
+    long phaseMs = Math.floorMod(leaderClockMs.getAsLong(), PERIOD_MS);
+    if (phaseMs < openMs || queuedNs >= maxQueuedNs || !heavyLoad.getAsBoolean()) {
+      return 0;
+    }
+    return TimeUnit.MILLISECONDS.toNanos(PERIOD_MS - phaseMs);
+  }
+}

@@ -1,0 +1,87 @@
+package dev.ashlar.chunkserver.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class BackgroundWindowTest {
+  private static final int MIB = 1 << 20;
+
+  private long nowMs = 10_200;
+  private final ClientLoad load = new ClientLoad(() -> nowMs * 1_000_000);
+  private final BackgroundWindow window =
+      new BackgroundWindow(RebuildLimits.DEFAULT, load::heavy, () -> nowMs);
+
+  @ParameterizedTest
+  @CsvSource({
+    "4096, 10, 256, 1000", // light load
+    "1048576, 200, 256, 1000",
+    "4096, 2, 256, 250", // many requests
+    "1048576, 50, 256, 250", // many bytes
+    "1048576, 50, 1, 250", // the minimum share
+    "1048576, 50, 512, 500",
+    "1048576, 50, 2048, 1000"
+  })
+  void openTimeFollowsTheLoadAndTheBusyRate(
+      int bytes, int everyMs, long busyMib, int openPerSecond) {
+    RebuildLimits limits =
+        new RebuildLimits(2, 1024L * MIB, busyMib * MIB, MIB, Duration.ofSeconds(5));
+    BackgroundWindow limited = new BackgroundWindow(limits, load::heavy, () -> nowMs);
+    int open = 0;
+    for (int ms = -1000; ms < 1000; ms++, nowMs++) {
+      if (ms % everyMs == 0) {
+        load.note(bytes);
+      }
+      if (ms >= 0 && limited.delayNs(0) == 0) {
+        open++;
+      }
+    }
+    assertEquals(openPerSecond, open);
+  }
+
+  @Test
+  void opensAgainWhenTheLoadEnds() {
+    load.note(8 * MIB);
+    assertEquals(300_000_000, window.delayNs(0));
+    nowMs += 500;
+    assertEquals(0, window.delayNs(0));
+  }
+
+  @Test
+  void aReadIsNotDelayedIntoItsTimeout() {
+    load.note(8 * MIB);
+    assertEquals(300_000_000, window.delayNs(1_000_000_000));
+    assertEquals(0, window.delayNs(2_000_000_000));
+  }
+
+  @Test
+  void aBackgroundReadStartsWithTheNextPeriod() throws Exception {
+    World manualTime =
+        (World)
+            Proxy.newProxyInstance(
+                World.class.getClassLoader(),
+                new Class<?>[] {World.class},
+                (_, method, arguments) ->
+                    switch (method.getName()) {
+                      case "nanoTime" -> nowMs * 1_000_000;
+                      case "sleep" -> nowMs += (long) arguments[0] / 1_000_000;
+                      default -> method.invoke(RealWorld.INSTANCE, arguments);
+                    });
+    BackgroundReads reads = new BackgroundReads("test", window, manualTime);
+    CompletableFuture<Long> startedMs = new CompletableFuture<>();
+    load.note(8 * MIB);
+    reads.execute(1, () -> startedMs.complete(nowMs));
+    assertEquals(10_500, startedMs.get(30, TimeUnit.SECONDS));
+    assertTrue(reads.stop());
+  }
+}
