@@ -41,22 +41,19 @@ final class ExtentTable {
   }
 
   void add(ExtentRow extent) {
-    put(extent);
+    c.put(key(inode, extent.end(), extent.died()), extent);
+    c.put(referenceKey(extent), new Range(extent.chunkOffset(), extent.length()));
     count(extent, 1);
   }
 
   /** Adds the only extent of a file that has no map yet. */
   void addOnly(ExtentRow extent, FileMap empty) {
-    put(extent);
+    c.insert(key(inode, extent.end(), 0), extent);
+    c.insert(referenceKey(extent), new Range(extent.chunkOffset(), extent.length()));
     c.putChunkEntry(c.entryOf(extent).count(inode, extent.length(), 1));
     c.putFileMap(
         inode,
         empty.withTotals(empty.totals().count(c.policyOf(extent.group()), extent.length(), 0, 1)));
-  }
-
-  private void put(ExtentRow extent) {
-    c.put(key(inode, extent.end(), extent.died()), extent);
-    c.put(referenceKey(extent), new Range(extent.chunkOffset(), extent.length()));
   }
 
   void remove(ExtentRow extent) {

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -36,10 +37,10 @@ public final class Changes extends Tables {
   private final WriteTxn txn;
   private final long nowNs;
   private final Map<Long, Counts> counts = new TreeMap<>();
-  private final Map<Long, Optional<InodeRow>> inodes = new TreeMap<>();
+  private final Map<Long, Optional<InodeRow>> inodes = new LinkedHashMap<>();
   private final Map<Long, Optional<GroupRow>> groups = new TreeMap<>();
   private final Map<Long, ChunkEntry> chunkEntries = new TreeMap<>();
-  private final Map<Long, Optional<FileMap>> fileMaps = new TreeMap<>();
+  private final Map<Long, Optional<FileMap>> fileMaps = new LinkedHashMap<>();
   private final List<Undo> undo = new ArrayList<>();
   private final ClusterHeader before;
   private ClusterRow cluster;
@@ -121,16 +122,20 @@ public final class Changes extends Tables {
   }
 
   private void flushFileMap(long inode, @Nullable FileMap map) {
-    cluster = Clusters.data(cluster, dataBytes(map) - dataBytes(super.fileMap(inode)), 0);
+    boolean created = inode >= before.row().nextInode(); // by this command, so nothing is stored
+    FileMap old = created ? null : super.fileMap(inode);
+    cluster = Clusters.data(cluster, dataBytes(map) - dataBytes(old), 0);
     if (map == null) {
       txn.delete(Table.FILE_MAPS.key(inode));
     } else {
       txn.put(Table.FILE_MAPS.key(inode), Encoding.encode(map));
     }
     InodeRow file = inode(inode);
-    setMember(
-        Table.FILE_CANDIDATES.key(inode),
-        map != null && file != null && map.totals().isCandidate(file.attr().policy()));
+    boolean candidate =
+        map != null && file != null && map.totals().isCandidate(file.attr().policy());
+    if (candidate || !created) {
+      setMember(Table.FILE_CANDIDATES.key(inode), candidate);
+    }
     if (file == null) {
       setMember(Table.DELETED_FILES.key(inode), map != null);
     }
@@ -178,6 +183,14 @@ public final class Changes extends Tables {
   public void put(byte[] key, byte[] value) {
     remember(key);
     txn.put(key, value);
+  }
+
+  /** Writes a row whose key is known to be unused, which saves a lookup for the undo log. */
+  public void insert(byte[] key, Record row) {
+    if (!accepted) {
+      undo.add(new Undo(key, null));
+    }
+    txn.put(key, Encoding.encode(row));
   }
 
   public void delete(byte[] key) {
