@@ -43,6 +43,15 @@ public final class Json {
           .withObjectEmptySeparator("")
           .withArrayEmptySeparator("");
 
+  /** Reflection is too slow to repeat for each element of a long list. */
+  private static final ClassValue<RecordComponent[]> COMPONENTS =
+      new ClassValue<>() {
+        @Override
+        protected RecordComponent[] computeValue(Class<?> type) {
+          return type.getRecordComponents();
+        }
+      };
+
   private Json() {}
 
   /** On one line. */
@@ -170,7 +179,7 @@ public final class Json {
 
   private static Map<String, @Nullable Object> fields(Record record) {
     Map<String, @Nullable Object> fields = new LinkedHashMap<>();
-    for (RecordComponent component : record.getClass().getRecordComponents()) {
+    for (RecordComponent component : COMPONENTS.get(record.getClass())) {
       try {
         component.getAccessor().setAccessible(true);
         fields.put(component.getName(), component.getAccessor().invoke(record));

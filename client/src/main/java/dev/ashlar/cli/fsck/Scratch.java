@@ -44,6 +44,8 @@ final class Scratch implements AutoCloseable {
   private @Nullable FileChannel file;
   private @Nullable IOException failure;
   private long end = 1;
+  private long lastNumber = -1;
+  private @Nullable Page lastPage;
 
   Scratch() {
     this(defaultDirectory(), DEFAULT_PAGES);
@@ -124,7 +126,7 @@ final class Scratch implements AutoCloseable {
   private Page page(long address) {
     requireIntact();
     long number = address / PAGE_WORDS;
-    Page page = cache.get(number);
+    Page page = number == lastNumber ? lastPage : cache.get(number);
     if (page == null) {
       try {
         page = cache.size() < maxPages ? new Page() : evict();
@@ -134,6 +136,8 @@ final class Scratch implements AutoCloseable {
       }
       cache.put(number, page);
     }
+    lastNumber = number;
+    lastPage = page;
     return page;
   }
 
