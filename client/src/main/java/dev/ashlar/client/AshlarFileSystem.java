@@ -19,6 +19,7 @@ import dev.ashlar.client.internal.session.RpcTransport;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.client.internal.write.FileCloner;
+import dev.ashlar.client.internal.write.MutableFile;
 import dev.ashlar.client.internal.write.Packer;
 import dev.ashlar.client.internal.write.SmallWriter;
 import dev.ashlar.client.internal.write.StagedWriter;
@@ -33,12 +34,15 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
@@ -274,6 +278,19 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   /**
+   * Like {@link #readdir}, but shows files as of their last commit, which does not interrupt their
+   * journals.
+   */
+  public MasterReply.Entries readdirCommitted(long inode, String after, int limit)
+      throws AshlarException {
+    return services.level().atLeast(FeatureLevel.JOURNAL)
+        ? masters.query(
+            new CommittedRequest.CommittedReadDir(new MasterRequest.ReadDir(inode, after, limit)),
+            MasterReply.Entries.class)
+        : readdir(inode, after, limit);
+  }
+
+  /**
    * All entries of a directory, fetched page by page; {@code hasNext} throws UncheckedIOException.
    */
   public Iterator<MasterReply.Entry> list(long inode) {
@@ -412,6 +429,33 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public Attr fsync(FileHandle handle) throws AshlarException {
     return handle.file().fsync();
+  }
+
+  /**
+   * Gives the guarantees of {@link #fsync}, but not a version of its own. From feature level 3 on,
+   * frequent small changes go to a journal, which takes one round trip to chunk servers.
+   */
+  public void force(FileHandle handle) throws AshlarException {
+    if (handle.file() instanceof MutableFile file) {
+      file.force(Duration.ofNanos(Long.MAX_VALUE));
+    } else {
+      flush(handle);
+    }
+  }
+
+  /** The open fsync journals of the cluster. */
+  public List<JournalReply.JournalInfo> journals() throws AshlarException {
+    return services.level().atLeast(FeatureLevel.JOURNAL)
+        ? masters.query(new JournalRequest.ListJournals(), JournalReply.Journals.class).journals()
+        : List.of();
+  }
+
+  /**
+   * Gives up the unreadable fsyncs of a file whose journal is stuck. Returns a message for the
+   * operator.
+   */
+  public String salvageJournal(long inode) throws AshlarException {
+    return masters.query(new JournalRequest.SalvageJournal(inode), MasterReply.Text.class).text();
   }
 
   /** {@link #fsync}, then gives the lease back. The handle is closed even if this fails. */

@@ -133,6 +133,14 @@ public final class OpenFile implements Closeable {
     return attr();
   }
 
+  /**
+   * Gives the guarantees of {@link #sync}, faster for frequent small writes; see {@link
+   * AshlarFileSystem#force}.
+   */
+  public void force() throws AshlarException {
+    table.force(handle());
+  }
+
   /** Syncs a writable handle, and closes the handle even if that fails. Locks are not affected. */
   @Override
   public void close() throws AshlarException {

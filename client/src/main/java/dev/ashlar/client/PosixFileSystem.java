@@ -67,7 +67,7 @@ public final class PosixFileSystem implements Closeable {
   }
 
   public Attr lookup(long parent, String name) throws AshlarException {
-    return current(fs.lookup(parent, name));
+    return current(files.lookup(parent, name));
   }
 
   /** Also works for a file that is unlinked, but open here. */

@@ -3,11 +3,14 @@ package dev.ashlar.simulation;
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
+import dev.ashlar.chunkserver.store.JournalStore;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkReply.Blocks;
@@ -206,6 +209,30 @@ final class WatchedStore implements BlockStore {
   @Override
   public long diskId() {
     return store.diskId();
+  }
+
+  @Override
+  public JournalStore journals() {
+    JournalStore real = store.journals();
+    return new JournalStore() {
+      @Override
+      public CompletableFuture<Sealed> append(
+          long journal, int record, long epoch, int[] crcs, ByteBuffer... payload) {
+        BlockKey block = JournalFormat.block(journal, record);
+        return durable(block.toString(), real.append(journal, record, epoch, crcs, payload));
+      }
+
+      @Override
+      public CompletableFuture<ChunkReply.JournalEnd> fence(long journal) {
+        return durable("A fence", real.fence(journal));
+      }
+
+      @Override
+      public CompletableFuture<ChunkReply.JournalDeleted> delete(long journal) {
+        check(JournalFormat.block(journal, 1));
+        return real.delete(journal);
+      }
+    };
   }
 
   @Override

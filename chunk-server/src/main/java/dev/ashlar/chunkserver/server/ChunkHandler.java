@@ -10,12 +10,14 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.FileSlice;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
@@ -122,6 +124,16 @@ final class ChunkHandler implements RpcHandler {
       write(request, w);
       return;
     }
+    if (request.message() instanceof ReplicaRequest r) {
+      ByteBuf payload = request.payload();
+      load.note();
+      finish(
+          request,
+          new JournalRequests(gate, disks)
+              .start(r, payload)
+              .whenComplete((_, _) -> payload.release()));
+      return;
+    }
     request.payload().release();
     switch (request.message()) {
       case ChunkRequest.SealBlock s -> seal(request, s);
@@ -217,6 +229,10 @@ final class ChunkHandler implements RpcHandler {
       throws AshlarException {
     checkKey(block);
     gate.checkWrite(token, block, group);
+    if (group == JournalFormat.GROUP) {
+      throw new AshlarException(
+          ErrorCode.BAD_TOKEN, "Refused: a journal's token does not allow block writes");
+    }
     if (token.epoch() <= 0) {
       throw new AshlarException(
           ErrorCode.BAD_TOKEN,
@@ -278,7 +294,10 @@ final class ChunkHandler implements RpcHandler {
   }
 
   private void admitRead(ChunkRequest.ReadBlock r) throws AshlarException {
-    checkKey(r.block());
+    boolean journalRecord = r.token().epoch() == JournalFormat.FENCE_EPOCH;
+    if (!journalRecord) {
+      checkKey(r.block());
+    }
     gate.checkRead(r.token(), r.block());
     if (r.offset() < 0 || r.length() < 0 || r.length() > READ_LIMIT) {
       throw new AshlarException(
@@ -429,7 +448,9 @@ final class ChunkHandler implements RpcHandler {
 
   private void list(RpcRequest request, ChunkRequest.ListBlocks l) throws AshlarException {
     gate.checkReadAll(l.token());
-    request.reply(disks.serving(l.disk()).list(l.after(), Math.clamp(l.limit(), 1, LIST_LIMIT)));
+    request.reply(
+        JournalRequests.listWithoutRecords(
+            disks.serving(l.disk()), l.after(), Math.clamp(l.limit(), 1, LIST_LIMIT)));
   }
 
   /** A request whose answer needs an index. */
@@ -477,6 +498,10 @@ final class ChunkHandler implements RpcHandler {
     if (cause instanceof AshlarException e) {
       if (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.BAD_TOKEN) {
         audit.denial(request, e.getMessage());
+      }
+      if (e.code() == ErrorCode.STALE_EPOCH && request.message() instanceof ReplicaRequest) {
+        request.fail(e); // routine: a reader had the journal folded
+        return;
       }
       switch (e.code()) {
         case BAD_TOKEN, STALE_EPOCH, INVALID, CORRUPT, CONFLICT ->

@@ -67,20 +67,17 @@ final class BlockIndex {
     return found;
   }
 
-  /** Highest epoch of the rows of a chunk, -1 if there are none. */
-  long highestEpoch(OrderedStore.View view, long chunk) throws IOException {
-    long[] highest = {-1};
+  /** Whether a chunk has a row of this epoch or a higher one. */
+  boolean hasRow(OrderedStore.View view, long chunk, long minEpoch) throws IOException {
+    boolean[] found = {false};
     rows(
         view,
         new BlockKey(chunk, Long.MIN_VALUE, 0),
         row -> {
-          if (row.key().chunk() != chunk) {
-            return false;
-          }
-          highest[0] = Math.max(highest[0], row.epoch());
-          return true;
+          found[0] = row.key().chunk() == chunk && row.epoch() >= minEpoch;
+          return row.key().chunk() == chunk && !found[0];
         });
-    return highest[0];
+    return found[0];
   }
 
   /** So many blocks of chunks from {@code from} on, and the rest of the last chunk. */

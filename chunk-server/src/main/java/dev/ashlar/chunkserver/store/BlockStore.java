@@ -35,6 +35,8 @@ public interface BlockStore extends AutoCloseable {
   /** Random, positive, given when the directory was formatted. */
   long diskId();
 
+  JournalStore journals();
+
   /** Cluster that adopted the disk, 0 if none did. */
   long clusterId();
 

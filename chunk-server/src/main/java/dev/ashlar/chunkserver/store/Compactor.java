@@ -299,8 +299,8 @@ final class Compactor {
 
   private void fence(long chunk, long epoch) throws IOException {
     if (epoch == state.index.fence(state.index.pending(), chunk) && !fenced.contains(chunk)) {
-      long highest = state.index.highestEpoch(state.index.pending(), chunk);
-      if (highest >= 0 && highest < epoch) {
+      if (state.index.hasRow(state.index.pending(), chunk, 0)
+          && !state.index.hasRow(state.index.pending(), chunk, epoch)) {
         fenced.add(chunk);
         core.appendSmall(LogRecord.Type.FENCE, new BlockKey(chunk, 0, 0), epoch, 0, 0, 0);
       }

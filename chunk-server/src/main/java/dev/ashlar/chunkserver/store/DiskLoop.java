@@ -38,6 +38,10 @@ final class DiskLoop implements Runnable {
   private final StoreCore core;
   private final Compactor compactor;
   private final World world;
+
+  /** The urgent operations in progress. */
+  private List<Operation<?>> urgent = List.of();
+
   private int sinceStep;
   private volatile boolean busy;
   private volatile long busySinceNs;
@@ -66,9 +70,9 @@ final class DiskLoop implements Runnable {
         busy = false;
         batch = queue.take(wait);
         begin();
+        boolean idle = !serveUrgent() && batch.isEmpty();
         serve(batch);
         requireOpen();
-        boolean idle = batch.isEmpty();
         begin();
         boolean more = tidy(idle);
         wait = more ? 0 : state.leases.waiting() ? WAIT_MILLIS : idle ? ASLEEP_MILLIS : IDLE_MILLIS;
@@ -80,6 +84,7 @@ final class DiskLoop implements Runnable {
     } catch (InterruptedException | IOException | RuntimeException | Error e) {
       AshlarException closed = queue.closed();
       AshlarException reason = closed == null ? fail.apply(e) : closed;
+      urgent.forEach(o -> o.answer().completeExceptionally(reason));
       for (Operation<?> o : batch) {
         o.answer().completeExceptionally(reason);
       }
@@ -117,11 +122,28 @@ final class DiskLoop implements Runnable {
       } else {
         queue.answer(List.of(outcome));
       }
+      var _ = serveUrgent();
     }
     if (!synced.isEmpty()) {
       core.sync();
       queue.answer(synced);
     }
+  }
+
+  /** Runs the urgent operations with one sync of their own. Returns whether there were any. */
+  private boolean serveUrgent() throws IOException {
+    urgent = queue.takeUrgent();
+    if (urgent.isEmpty()) {
+      return false;
+    }
+    requireOpen();
+    List<Outcome> outcomes = new ArrayList<>();
+    for (Operation<?> operation : urgent) {
+      outcomes.add(operation.run(core));
+    }
+    core.sync();
+    queue.answer(outcomes);
+    return true;
   }
 
   private boolean tidy(boolean idle) throws IOException {

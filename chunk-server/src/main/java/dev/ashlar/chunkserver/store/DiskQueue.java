@@ -46,11 +46,13 @@ final class DiskQueue {
   record Outcome(Runnable answer, long bytes, boolean afterSync) {}
 
   private static final int MAX_BATCH = 1024;
+  private static final int MAX_URGENT = 256;
 
   private final ReentrantLock lock = new ReentrantLock();
   private final World world;
   private final World.Signal filled;
   private final ArrayDeque<Operation<?>> waiting = new ArrayDeque<>();
+  private final ArrayDeque<Operation<?>> urgent = new ArrayDeque<>();
   private final long maxBytes;
   private final int maxOperations;
   private long bytes;
@@ -65,14 +67,36 @@ final class DiskQueue {
   }
 
   <T> CompletableFuture<T> submit(Work<T> work, long size, boolean durable) {
+    return submit(work, size, durable, false);
+  }
+
+  /** Queues a small, durable operation that overtakes all others. */
+  <T> CompletableFuture<T> submitUrgent(Work<T> work) {
+    return submit(work, 0, true, true);
+  }
+
+  /** Takes the urgent operations, without waiting. */
+  List<Operation<?>> takeUrgent() {
+    lock.lock();
+    try {
+      List<Operation<?>> taken = List.copyOf(urgent);
+      urgent.clear();
+      return taken;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private <T> CompletableFuture<T> submit(
+      Work<T> work, long size, boolean durable, boolean isUrgent) {
     CompletableFuture<T> answer = new CompletableFuture<>();
     AshlarException refusal;
     lock.lock();
     try {
-      refusal = refusal(size);
+      refusal = refusal(size, isUrgent);
       if (refusal == null) {
         bytes += size;
-        waiting.add(new Operation<>(work, answer, size, durable));
+        (isUrgent ? urgent : waiting).add(new Operation<>(work, answer, size, durable));
         filled.raise();
       }
     } finally {
@@ -84,7 +108,7 @@ final class DiskQueue {
     return answer;
   }
 
-  private @Nullable AshlarException refusal(long size) {
+  private @Nullable AshlarException refusal(long size, boolean isUrgent) {
     AshlarException reason = closed;
     if (reason != null) {
       return new AshlarException(reason.code(), String.valueOf(reason.getMessage()));
@@ -92,11 +116,13 @@ final class DiskQueue {
     if (ended) {
       return new AshlarException(ErrorCode.UNAVAILABLE, "The disk is being closed");
     }
-    if (waiting.size() >= maxOperations || bytes > 0 && bytes + size > maxBytes) {
+    if (isUrgent
+        ? urgent.size() >= MAX_URGENT
+        : waiting.size() >= maxOperations || bytes > 0 && bytes + size > maxBytes) {
       return new AshlarException(
           ErrorCode.RETRY,
           "The disk's queue is full with "
-              + waiting.size()
+              + (waiting.size() + urgent.size())
               + " operations and "
               + bytes
               + " bytes: try again soon");
@@ -130,7 +156,7 @@ final class DiskQueue {
   private boolean idle() {
     lock.lock();
     try {
-      return waiting.isEmpty() && !ended && closed == null;
+      return waiting.isEmpty() && urgent.isEmpty() && !ended && closed == null;
     } finally {
       lock.unlock();
     }
@@ -167,7 +193,7 @@ final class DiskQueue {
   boolean finished() {
     lock.lock();
     try {
-      return ended && waiting.isEmpty();
+      return ended && waiting.isEmpty() && urgent.isEmpty();
     } finally {
       lock.unlock();
     }
@@ -189,7 +215,8 @@ final class DiskQueue {
     lock.lock();
     try {
       closed = reason;
-      left = List.copyOf(waiting);
+      left = new ArrayList<>(waiting);
+      left.addAll(takeUrgent());
       waiting.clear();
       filled.raise();
     } finally {

@@ -42,6 +42,7 @@ public final class DiskStore implements BlockStore {
   private final StoreReader reader;
   private final DiskOptions options;
   private final DiskQueue queue;
+  private final JournalStore journals;
   private final World world;
   private final DiskLoop loop;
   private final Mount mount;
@@ -68,6 +69,7 @@ public final class DiskStore implements BlockStore {
     this.reader = new StoreReader(state);
     this.options = options;
     this.queue = new DiskQueue(world, options.queueBytes(), options.queueOperations());
+    this.journals = new DiskJournals(queue, state);
     this.loop = new DiskLoop(this::fail, queue, state, core, world);
   }
 
@@ -172,6 +174,11 @@ public final class DiskStore implements BlockStore {
   @Override
   public long diskId() {
     return directory.disk();
+  }
+
+  @Override
+  public JournalStore journals() {
+    return journals;
   }
 
   @Override

@@ -178,6 +178,11 @@ final class Recovery {
         Address.text(place.address()),
         what);
     damage.add(place);
+    if (place.address() < log.synced()
+        || place.length() == 0
+        || unreadable.contains(Address.segment(place.address()))) {
+      state.damagedUpTo = Math.max(state.damagedUpTo, place.end());
+    }
   }
 
   /**
@@ -350,7 +355,7 @@ final class Recovery {
     index.fences(
         index.committed(),
         (chunk, epoch) -> {
-          if (index.highestEpoch(index.committed(), chunk) < 0) {
+          if (!index.hasRow(index.committed(), chunk, 0)) {
             stale.add(chunk);
           }
         });

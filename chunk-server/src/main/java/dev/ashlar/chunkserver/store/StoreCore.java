@@ -8,6 +8,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -113,7 +114,9 @@ final class StoreCore {
               + " does not continue it");
     }
     try {
-      room(w.leaveHeadroom() ? bytes + headroom() : bytes);
+      if (w.epoch() != JournalFormat.FENCE_EPOCH) {
+        room(w.leaveHeadroom() ? bytes + headroom() : bytes);
+      }
       s.add(
           appendData(key, w.epoch(), w.group(), w.offset(), w.crcs(), bytes, payload),
           bytes,
@@ -555,7 +558,7 @@ final class StoreCore {
   }
 
   private void dropFence(long chunk) throws IOException {
-    if (!state.stagedChunk(chunk) && index.highestEpoch(index.pending(), chunk) < 0) {
+    if (!state.stagedChunk(chunk) && !index.hasRow(index.pending(), chunk, 0)) {
       index.dropFence(chunk);
       changed = true;
     }

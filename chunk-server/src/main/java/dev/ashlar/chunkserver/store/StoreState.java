@@ -29,6 +29,12 @@ final class StoreState {
 
   final RecentRows recent = new RecentRows();
 
+  /**
+   * The end of the last synced range that recovery found damaged, or 0. Records there may be
+   * missing.
+   */
+  long damagedUpTo;
+
   /** Blocks being written. Changed by the disk's thread only. */
   final NavigableMap<BlockKey, Staged> staged = new ConcurrentSkipListMap<>();
 

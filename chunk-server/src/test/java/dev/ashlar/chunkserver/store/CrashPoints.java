@@ -75,6 +75,9 @@ final class CrashPoints {
     try {
       List<CrashOp> recovery =
           new CrashCheck(kind, model.at(point), s.ghosts()).run(s.image(), then);
+      if (!s.ghosts()) {
+        CrashJournalCheck.run(s.image(), kind, model.at(point));
+      }
       if (effort.nested > 0 && distinct % effort.nested == 0) {
         again(s.image(), recovery, model, point, s.ghosts());
       }

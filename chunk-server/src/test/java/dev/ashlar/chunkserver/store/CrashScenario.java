@@ -199,6 +199,26 @@ enum CrashScenario {
       s.turn();
     }
   },
+  /** Journals beside other writes: one is fenced and outlives a compaction, one is deleted. */
+  JOURNAL {
+    @Override
+    void run(CrashScript s) throws IOException {
+      for (int record = 1; record <= 4; record++) {
+        s.put(record, 1, 10, SLICE);
+        s.append(CrashJournalCheck.JOURNAL, record, record == 2 ? SLICE + 9 : 700);
+        s.append(CrashJournalCheck.JOURNAL + 1, record, 4_100);
+        s.turn();
+      }
+      s.kill();
+      s.append(CrashJournalCheck.JOURNAL, 5, 90);
+      s.fence(CrashJournalCheck.JOURNAL);
+      s.turn();
+      s.deleteJournal(CrashJournalCheck.JOURNAL + 1, 4);
+      s.delete(key(1, 1), key(2, 1), key(3, 1));
+      s.rest();
+    }
+  },
+
   /** A disk that is full now and then. */
   FULL {
     @Override

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.JournalFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -124,6 +125,29 @@ final class CrashScript {
     random.nextBytes(part);
     var _ =
         store().write(Bytes.write(key(chunk, version), epoch, 0, 0, 0, part), Bytes.direct(part));
+  }
+
+  void append(long journal, int record, int length) {
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    promise(
+        JournalFormat.block(journal, record),
+        CrashModel.Content.of(bytes, CrashJournalCheck.EPOCH),
+        CrashJournalCheck.append(store(), journal, record, bytes));
+  }
+
+  void fence(long journal) {
+    promise(
+        JournalFormat.block(journal, 0),
+        CrashModel.Content.of(new byte[1], JournalFormat.FENCE_EPOCH),
+        store().journals().fence(journal));
+  }
+
+  void deleteJournal(long journal, int records) {
+    CompletableFuture<?> answer = store().journals().delete(journal);
+    for (int record = 1; record <= records; record++) {
+      promise(JournalFormat.block(journal, record), null, answer);
+    }
   }
 
   void delete(BlockKey... keys) {

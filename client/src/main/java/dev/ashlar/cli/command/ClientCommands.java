@@ -37,6 +37,7 @@ public final class ClientCommands {
                 new FsckCommand(),
                 new UpgradeCommand(),
                 new ScrubCommand(),
+                new JournalsCommand(),
                 new WaitHealthyCommand(),
                 new ServerCommand(),
                 new DiskCommand(),

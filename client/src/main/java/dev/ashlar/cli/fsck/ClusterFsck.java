@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -48,6 +49,11 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
       token = t;
     }
     return t;
+  }
+
+  @Override
+  public List<JournalReply.JournalInfo> journals() throws AshlarException {
+    return fs.journals();
   }
 
   private RpcReply ask(String server, ChunkRequest request) throws AshlarException {

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.io.IOException;
@@ -146,6 +147,12 @@ public final class Fsck implements AutoCloseable {
       request = page.next();
     }
     verifying.join();
+    for (JournalReply.JournalInfo journal : cluster.journals()) {
+      if (!journal.problem().isEmpty() && (selected == null || selected.test(journal.inode()))) {
+        findings.add(
+            new Problem(Problem.Kind.AWAY, journal.path(), -1, "", -1, "", "", journal.problem()));
+      }
+    }
     scratch.requireIntact();
     if (selected == null) {
       strangers();

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -21,6 +22,11 @@ import org.jspecify.annotations.Nullable;
 /** What fsck asks of masters and chunk servers. Nothing here changes anything. Thread-safe. */
 public interface FsckCluster {
   ClusterStatus status() throws AshlarException;
+
+  /** The open fsync journals. */
+  default List<JournalReply.JournalInfo> journals() throws AshlarException {
+    return List.of();
+  }
 
   /** The listing of release 0.1.0, which cannot express overwritten or cloned files. */
   MasterReply.Files scanFiles(ScanFiles request) throws AshlarException;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.healing;
 
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
@@ -24,6 +25,11 @@ final class OpenWrites {
   boolean use(long group, long disk) {
     if (targets == null) {
       targets = new HashSet<>();
+      for (Journals.JournalRow journal : Journals.all(tables)) {
+        for (long replica : journal.disks()) {
+          targets.add(new Target(journal.group(), replica));
+        }
+      }
       for (Tables.Found<StagedRow> staged : tables.all(StagedRow.class, Table.STAGED.key())) {
         for (long target : staged.row().targets()) {
           targets.add(new Target(staged.row().group(), target));

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
@@ -16,12 +15,7 @@ import dev.ashlar.protocol.message.PosixCommand;
 final class ExtentAllocations {
   private ExtentAllocations() {}
 
-  /** Chooses one placement group per chunk; with {@code mayWait} it creates groups if needed. */
-  interface Chooser {
-    long[] groups(Policy policy, Allocation allocation, boolean mayWait) throws AshlarException;
-  }
-
-  static Command fill(Command.Extension command, Metadata metadata, Chooser chooser)
+  static Command fill(Command.Extension command, Metadata metadata, GroupChooser chooser)
       throws AshlarException {
     return switch (command) {
       case AllocateChunks a ->
@@ -40,7 +34,8 @@ final class ExtentAllocations {
   }
 
   /** A commit must not fail or wait because the chunks after it have no place. */
-  private static Allocation placedIfPossible(Allocation a, Metadata metadata, Chooser chooser) {
+  private static Allocation placedIfPossible(
+      Allocation a, Metadata metadata, GroupChooser chooser) {
     try {
       return metadata.noSpace(a).isEmpty() ? placed(a, chooser, false) : Allocation.NONE;
     } catch (AshlarException e) {
@@ -49,7 +44,7 @@ final class ExtentAllocations {
   }
 
   /** An invalid allocation is left as it is, for the state machine to refuse. */
-  private static Allocation placed(Allocation a, Chooser chooser, boolean mayWait)
+  private static Allocation placed(Allocation a, GroupChooser chooser, boolean mayWait)
       throws AshlarException {
     if (a.count() < 1 || a.count() > Staging.MAX_CHUNKS) {
       return a;

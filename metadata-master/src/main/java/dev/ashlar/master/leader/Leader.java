@@ -3,6 +3,9 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.SecurityChecks;
+import dev.ashlar.master.journal.DiskCalls;
+import dev.ashlar.master.journal.JournalGate;
+import dev.ashlar.master.journal.JournalService;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Placement;
@@ -22,9 +25,11 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
+import dev.ashlar.protocol.rpc.RpcSender;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -62,6 +67,8 @@ public final class Leader {
   private final Leases leases;
   private final ContentService content;
   private final ContentMaintenance contentMaintenance;
+  private final JournalService journals;
+  private final JournalGate journalGate;
   private final Reports reports;
   private final DigestAudit digestAudit;
   private final Healing healing;
@@ -92,7 +99,8 @@ public final class Leader {
       MasterConfig config,
       Identity identity,
       Pulse pulse,
-      Runnable poke)
+      Runnable poke,
+      RpcSender toServers)
       throws AshlarException {
     this.term = term;
     World world = metadata.world();
@@ -126,6 +134,16 @@ public final class Leader {
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
     digestAudit = new DigestAudit(metadata);
+    journals =
+        new JournalService(
+            metadata,
+            new DiskCalls(world, toServers, liveness, this::tokens),
+            this::groups,
+            rollback::held,
+            liveness::compareSoon,
+            timing.suspectAfter());
+    journalGate = new JournalGate(journals, world);
+    health.register(_ -> journals.healthReasons());
     Strays strays = new Strays();
     reports = new Reports(metadata, liveness, board, strays, rollback::mayDelete, term << 36);
     healing =
@@ -165,6 +183,14 @@ public final class Leader {
 
   public RestrictedContent contentFor(Caller caller) {
     return new RestrictedContent(metadata, this, signing, caller);
+  }
+
+  public JournalService journals() {
+    return journals;
+  }
+
+  public JournalGate journalGate() {
+    return journalGate;
   }
 
   public Leases leases() {
@@ -209,6 +235,7 @@ public final class Leader {
       return; // the remaining duties move or delete data
     }
     duty("look after leases", leases::run);
+    duty("fold and delete journals", () -> journals.run(topology));
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("track drains and maintenance", () -> lifecycle.run(topology));
     duty("audit digests", () -> digestAudit.run(topology));
@@ -302,6 +329,9 @@ public final class Leader {
   }
 
   private Command chosen(Command command) throws AshlarException {
+    if (command instanceof JournalCommand.OpenJournal open) {
+      return journals.fill(open);
+    }
     if (command instanceof Command.Extension extents) {
       return ExtentAllocations.fill(extents, metadata, this::groups);
     }

@@ -5,6 +5,7 @@ import dev.ashlar.master.server.Identity;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.rpc.RpcSender;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,6 +26,7 @@ public final class Leadership implements AutoCloseable {
   private final MasterConfig config;
   private final Identity identity;
   private final Metadata metadata;
+  private final RpcSender toServers;
   private final World world;
   private final World.Signal pokes;
   private final Pulse pulse;
@@ -33,7 +35,9 @@ public final class Leadership implements AutoCloseable {
   private volatile boolean running = true;
   private volatile @Nullable Leader leader;
 
-  public Leadership(MasterConfig config, Identity identity, Metadata metadata) {
+  public Leadership(
+      MasterConfig config, Identity identity, Metadata metadata, RpcSender toServers) {
+    this.toServers = toServers;
     this.config = config;
     this.identity = identity;
     this.metadata = metadata;
@@ -101,7 +105,7 @@ public final class Leadership implements AutoCloseable {
       LOG.info("Master {} is no longer the leader (term {})", config.name(), l.term());
     }
     if (leads && leader == null) {
-      leader = new Leader(term, metadata, config, identity, pulse, pokes::raise);
+      leader = new Leader(term, metadata, config, identity, pulse, pokes::raise, toServers);
       LOG.info("Master {} became the leader in term {}", config.name(), term);
       return true;
     }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.rpc.RpcHandler;
+import dev.ashlar.protocol.rpc.RpcSender;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +41,8 @@ public final class EmbeddedMaster implements AutoCloseable {
    * @param replicator passes to the master
    * @param store what the replicator applies to; its owner closes it
    */
-  public void begin(Replicator replicator, KeyValueStore store) {
-    node = Node.of(config, identity, replicator, store, EmbeddedMaster::nobody, world);
+  public void begin(Replicator replicator, KeyValueStore store, RpcSender toServers) {
+    node = Node.of(config, identity, replicator, store, EmbeddedMaster::nobody, toServers, world);
   }
 
   private static Introduced nobody(String address, long incarnation) throws AshlarException {

@@ -18,9 +18,12 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -140,6 +143,7 @@ final class Front implements RpcHandler {
           current(
               r,
               node,
+              leader,
               () ->
                   new RevocationService(node.metadata(), config.credentials())
                       .answer(s, r.identity()));
@@ -164,10 +168,12 @@ final class Front implements RpcHandler {
                 Authorizer.renewable(r, k.client(), k.epochs(), node.metadata()),
                 k.pins(),
                 k.agesMs());
-        current(r, node, () -> answer(request, node, leader));
+        current(r, node, leader, () -> answer(request, node, leader));
       }
       case ExtentRequest.Renew m -> renew(r, m, node, leader);
-      default -> current(r, node, () -> permittedAnswer(r, request, node, leader));
+      case CommittedRequest c ->
+          current(r, node, leader, () -> permittedAnswer(r, c.query(), node, leader));
+      default -> current(r, node, leader, () -> permittedAnswer(r, request, node, leader));
     }
   }
 
@@ -189,20 +195,25 @@ final class Front implements RpcHandler {
     long[] epochs = Authorizer.renewable(r, m.client(), m.epochs(), node.metadata());
     leader.content().heard(new ExtentRequest.Renew(m.client(), epochs, pins));
     current(
-        r, node, () -> answer(new ExtentRequest.Renew(m.client(), m.epochs(), pins), node, leader));
+        r,
+        node,
+        leader,
+        () -> answer(new ExtentRequest.Renew(m.client(), m.epochs(), pins), node, leader));
   }
 
   /** Answers once reads are current. */
-  private void current(RpcRequest r, Node node, Work work) {
+  private void current(RpcRequest r, Node node, Leader leader, Work work) {
+    Runnable answer =
+        () -> finishLater(r, () -> leader.journalGate().answer(r.message(), work::run), node);
     CompletableFuture<Void> barrier = node.replicator().readBarrier();
     if (barrier.isDone() && !barrier.isCompletedExceptionally() && isShort(r.message())) {
-      finish(r, work, node); // two hops of threads cost more than the answer
+      answer.run(); // two hops of threads cost more than the answer
       return;
     }
     var _ =
         barrier.whenComplete((done, failure) -> {
           if (failure == null) {
-            pooled(r, work);
+            run(r, answer);
           } else {
             fail(r, Metadata.explain(failure), node);
           }
@@ -244,6 +255,7 @@ final class Front implements RpcHandler {
   private static boolean isShort(Message request) {
     return switch (request) {
       case MasterRequest.Lookup _, MasterRequest.GetAttr _ -> true;
+      case CommittedRequest c -> isShort(c.query());
       case MasterRequest.Resolve walk -> walk.path().length() <= SHORT_PATH;
       case MasterRequest.GetLayout l -> l.count() <= FEW_CHUNKS;
       case ExtentRequest.GetExtents e ->
@@ -257,6 +269,7 @@ final class Front implements RpcHandler {
 
   private Message answer(MasterRequest request, Node node, Leader leader) throws AshlarException {
     return switch (request) {
+      case JournalRequest j -> leader.journals().answer(j);
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
       case MonitorRequest.GetActivity _ -> leader.health().activity();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
@@ -400,6 +413,7 @@ final class Front implements RpcHandler {
           Command.Allocate _,
           Command.CommitPack _,
           ExtentCommand.AllocateChunks _,
+          JournalCommand.OpenJournal _,
           PosixCommand.CommitSmallFiles _,
           ExtentCommand.SetFilePolicy _,
           ExtentCommand.CommitExtents _ ->
@@ -419,14 +433,18 @@ final class Front implements RpcHandler {
   private void propose(
       RpcRequest r, MasterRequest.Submit s, Command filled, Node node, Leader leader) {
     Metadata metadata = node.metadata();
+    LogCommand entry =
+        Authorizer.attribute(
+            r,
+            new LogCommand.ClientCommand(
+                s.client(), s.seq(), s.ackedBelow(), filled, metadata.noSpace(filled)),
+            metadata);
     var _ =
-        metadata
-            .propose(
-                Authorizer.attribute(
-                    r,
-                    new LogCommand.ClientCommand(
-                        s.client(), s.seq(), s.ackedBelow(), filled, metadata.noSpace(filled)),
-                    metadata))
+        leader
+            .journalGate()
+            .before(s.client(), filled)
+            .thenCompose(_ -> metadata.propose(entry))
+            .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .whenComplete((reply, failure) -> {
               authorizer.logDenials(r, reply);
               if (failure != null) {
@@ -480,8 +498,18 @@ final class Front implements RpcHandler {
     }
   }
 
+  /** An answer that may have to wait. */
+  @FunctionalInterface
+  private interface DeferredWork {
+    CompletableFuture<Message> run() throws AshlarException;
+  }
+
   private void finish(RpcRequest r, Work work, @Nullable Node node) {
-    Message reply;
+    finishLater(r, () -> CompletableFuture.completedFuture(work.run()), node);
+  }
+
+  private void finishLater(RpcRequest r, DeferredWork work, @Nullable Node node) {
+    CompletableFuture<Message> reply;
     authorizer.logAction(r, "started");
     try {
       reply = work.run();
@@ -501,8 +529,15 @@ final class Front implements RpcHandler {
       r.fail(ErrorCode.INTERNAL, "The master met a bug: " + e);
       return;
     }
-    authorizer.logAction(r, "succeeded");
-    r.reply(Authorizer.restricted(r) == null ? reply : RestrictedQueries.redact(reply));
+    var _ =
+        reply.whenComplete((message, failure) -> {
+          if (failure == null) {
+            authorizer.logAction(r, "succeeded");
+            r.reply(Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message));
+          } else {
+            fail(r, Metadata.explain(failure), node);
+          }
+        });
   }
 
   private void fail(RpcRequest r, AshlarException e, @Nullable Node node) {

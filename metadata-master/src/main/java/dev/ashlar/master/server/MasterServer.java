@@ -9,6 +9,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -40,6 +41,7 @@ public final class MasterServer implements AutoCloseable {
   private final MasterClient others;
   private final Pools pools;
   private final Front front;
+  private final RpcClient toServers;
   private final RpcServer rpc;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final Thread starter;
@@ -71,6 +73,7 @@ public final class MasterServer implements AutoCloseable {
     pools = Pools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name(), config.credentials());
     front = new Front(config, pools, introductions, () -> node);
+    toServers = new RpcClient(config.name(), Role.CHUNK_SERVER, config.credentials());
     boolean done = false;
     try {
       rpc =
@@ -84,6 +87,7 @@ public final class MasterServer implements AutoCloseable {
     } finally {
       if (!done) {
         others.close();
+        toServers.close();
         pools.close();
       }
     }
@@ -107,7 +111,7 @@ public final class MasterServer implements AutoCloseable {
     try {
       Identity formed = identity.formed() ? identity : form(identity);
       introductions.update(formed);
-      Node n = Node.start(config, formed, others, fatal);
+      Node n = Node.start(config, formed, others, toServers, fatal);
       node = n;
       if (closed) {
         n.close();
@@ -241,5 +245,6 @@ public final class MasterServer implements AutoCloseable {
       n.close();
     }
     others.close();
+    toServers.close();
   }
 }

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.rpc.RpcSender;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +44,12 @@ record Node(
   /**
    * @param identity formed
    */
-  static Node start(MasterConfig config, Identity identity, MasterClient others, FatalHandler fatal)
+  static Node start(
+      MasterConfig config,
+      Identity identity,
+      MasterClient others,
+      RpcSender toServers,
+      FatalHandler fatal)
       throws AshlarException {
     requireLog(config, identity);
     List<Member> members =
@@ -76,6 +82,7 @@ record Node(
               replicator,
               replicator.store(),
               others::introduce,
+              toServers,
               RealWorld.INSTANCE);
       done = true;
       return node;
@@ -102,13 +109,14 @@ record Node(
       Replicator replicator,
       KeyValueStore store,
       Administration.Others others,
+      RpcSender toServers,
       World world) {
     Metadata metadata = new Metadata(replicator, store, world);
     return new Node(
         identity,
         replicator,
         metadata,
-        new Leadership(config, identity, metadata),
+        new Leadership(config, identity, metadata, toServers),
         new Status(config, metadata),
         new Administration(config, metadata, others),
         new BackupSource(store));

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import java.util.List;
@@ -43,6 +44,7 @@ record Pools(ExecutorService requests, ExecutorService scans, ExecutorService ad
           MasterRequest.ScanFiles _ ->
           scans;
       case FeatureRequest.Upgrade _ -> admin; // never concurrent with a change of masters
+      case JournalRequest.SalvageJournal _ -> admin;
       default -> requests;
     };
   }

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -25,6 +26,7 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
       case MasterRequest.StatFs _,
           MasterRequest.GetHealth _,
           FeatureRequest.GetFeatures _,
+          JournalRequest.ConfirmJournal _,
           SecurityRequest.GetRevocations _ ->
           true;
       default -> false;

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Contents;
 import dev.ashlar.master.state.content.ExtentCommands;
+import dev.ashlar.master.state.content.JournalCommands;
 import dev.ashlar.master.state.content.Leases;
 import dev.ashlar.master.state.content.Packing;
 import dev.ashlar.master.state.content.Staging;
@@ -23,6 +24,7 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -105,6 +107,7 @@ public final class MetadataState {
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.Truncate m -> writers.truncate(client, m);
           case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
+          case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);
           case Command.Rmdir m -> namespace.rmdir(m);
           case Command.Rename m -> namespace.rename(m);
@@ -136,6 +139,9 @@ public final class MetadataState {
       }
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
+      case JournalLogCommand m -> {
+        return new JournalCommands(c).apply(m);
+      }
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

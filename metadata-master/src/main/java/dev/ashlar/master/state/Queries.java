@@ -36,6 +36,7 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
@@ -328,6 +329,8 @@ public final class Queries {
                   next.attr(), next.epoch(), writing(next.chunks(), view, tokens)));
       case PosixReply.SmallFilesCommitted s ->
           new PosixReply.SmallFilesCommitted(s.outcomes(), writing(s.next(), view, tokens));
+      case JournalReply.JournalOpened j ->
+          new JournalReply.JournalOpened(Places.writing(j.place(), view, tokens));
       case Committed c -> new Committed(c.attr(), c.usage(), writing(c.next(), view, tokens));
       default -> reply;
     };

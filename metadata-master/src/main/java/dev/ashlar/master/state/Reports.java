@@ -4,6 +4,7 @@ import dev.ashlar.master.healing.ChunkHealth;
 import dev.ashlar.master.healing.GroupHealth;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.Queries.Judgement;
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Policies;
@@ -14,6 +15,7 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -88,6 +90,9 @@ public final class Reports {
     if (staged != null && isStaged(staged, disk, key)) {
       return;
     }
+    if (groupId == JournalFormat.GROUP && Journals.find(t, key.chunk()) != null) {
+      return;
+    }
     ChunkRow row = t.chunkById(groupId, key.chunk());
     if (row == null) {
       j.delete().add(key);
@@ -131,6 +136,11 @@ public final class Reports {
     ChunkOwner staged = t.stagedOwner(key.chunk());
     if (staged != null && isStaged(staged, disk, key)) {
       return BlockFate.STAGED;
+    }
+    Journals.JournalRow journal =
+        b.group() == JournalFormat.GROUP ? Journals.find(t, key.chunk()) : null;
+    if (journal != null) {
+      return Journals.isOpen(t, journal) ? BlockFate.STAGED : BlockFate.DELETING;
     }
     ChunkRow row = t.chunkById(b.group(), key.chunk());
     if (row == null) {

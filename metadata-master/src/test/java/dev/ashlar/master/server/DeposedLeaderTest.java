@@ -47,7 +47,8 @@ final class DeposedLeaderTest {
             MasterConfig.of("m1", Path.of("unused"), "c:1", "r:1", List.of(me)),
             new Identity("m1", 1, "", List.of(), false, false),
             new Pulse(System::nanoTime),
-            () -> {});
+            () -> {},
+            new NoChunkServers());
     Command stage = new Command.Stage(77, 0644, 0, 0, "", 1, new long[0]);
     assertEquals(ErrorCode.NOT_FOUND, refusal(leader, stage), "there is no inode 77");
     deposed = true;

@@ -84,6 +84,7 @@ final class FrontTest {
                 (address, incarnation) -> {
                   throw new AshlarException(ErrorCode.UNAVAILABLE, "there is no other");
                 },
+                new NoChunkServers(),
                 RealWorld.INSTANCE)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);
       Front front = new Front(config, pools, new Introductions(identity), () -> node);

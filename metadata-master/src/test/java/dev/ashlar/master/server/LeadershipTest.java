@@ -41,7 +41,8 @@ final class LeadershipTest {
         new Leadership(
             MasterConfig.of("m1", Path.of("unused"), "c:1", "r:1", List.of(me)),
             new Identity("m1", 1, "", List.of(), false, false),
-            new Metadata(log, store, RealWorld.INSTANCE))) {
+            new Metadata(log, store, RealWorld.INSTANCE),
+            new NoChunkServers())) {
       TestCluster.await("duties after the error", () -> asked.get() > 2);
       term = 2;
       TestCluster.await("the next term", () -> leadership.leader() != null);

@@ -4,15 +4,19 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
@@ -63,6 +67,9 @@ public final class RoleTable {
         Privilege.WRITE_FILES,
         ChunkRequest.WriteBlock.class,
         ChunkRequest.SealBlock.class,
+        ReplicaRequest.AppendJournal.class,
+        JournalRequest.ConfirmJournal.class,
+        JournalCommand.OpenJournal.class,
         Command.Mkdir.class,
         Command.Create.class,
         Command.Stage.class,
@@ -110,6 +117,7 @@ public final class RoleTable {
         ExtentRequest.ScanContent.class,
         ExtentRequest.InspectChunk.class,
         ScrubRequest.GetProgress.class,
+        JournalRequest.ListJournals.class,
         RecoveryRequest.GetState.class,
         ChunkRequest.ListBlocks.class);
     require(
@@ -118,11 +126,17 @@ public final class RoleTable {
         FeatureRequest.Upgrade.class,
         MonitorRequest.GetConsole.class,
         ScrubRequest.Start.class,
+        JournalRequest.SalvageJournal.class,
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
         RecoveryRequest.ReadBackup.class,
         SecurityRequest.Revoke.class);
-    require(Privilege.MASTER, MasterRequest.Introduce.class, MasterRequest.Join.class);
+    require(
+        Privilege.MASTER,
+        MasterRequest.Introduce.class,
+        MasterRequest.Join.class,
+        ReplicaRequest.FenceJournal.class,
+        ReplicaRequest.DeleteJournal.class);
     require(
         Privilege.CHUNK_SERVER,
         MasterRequest.Heartbeat.class,
@@ -178,6 +192,7 @@ public final class RoleTable {
     return switch (message) {
       case MasterRequest.Submit submit -> submit.command();
       case StaleRequest stale -> stale.query();
+      case CommittedRequest committed -> committed.query();
       default -> message;
     };
   }

@@ -40,4 +40,16 @@ public sealed interface ChunkReply extends Message {
 
   @Tag(605)
   record ServerState(String server, List<MasterRequest.DiskReport> disks) implements ChunkReply {}
+
+  /**
+   * The end of a fenced journal replica.
+   *
+   * @param lastRecord 0 if it has none
+   * @param intact false if damage to the disk's log may hide later records
+   */
+  @Tag(2160)
+  record JournalEnd(int lastRecord, boolean intact) implements ChunkReply {}
+
+  @Tag(2161)
+  record JournalDeleted() implements ChunkReply {}
 }

@@ -5,6 +5,9 @@ import dev.ashlar.protocol.BlockToken;
 
 /** What a chunk server is asked. */
 public sealed interface ChunkRequest extends Message {
+  /** Requests about fsync journals. */
+  sealed interface Journal extends ChunkRequest permits ReplicaRequest {}
+
   /**
    * Adds bytes (the frame's payload) to the end of a staged block. Writes of one block come in
    * order of offset; a repeated write of the same bytes is answered as done. Only the last write of

@@ -9,7 +9,7 @@ import java.util.List;
  */
 public sealed interface Command {
   /** Commands that are declared in other files. */
-  sealed interface Extension extends Command permits ExtentCommand, PosixCommand {}
+  sealed interface Extension extends Command permits ExtentCommand, JournalCommand, PosixCommand {}
 
   /**
    * First command of a client: makes room for its retry results. Answered by {@link

@@ -210,6 +210,9 @@ public sealed interface MasterReply extends Message {
   /** Replies about file content and its format. */
   sealed interface Content extends MasterReply permits ExtentReply, FeatureReply {}
 
+  /** Replies about fsync journals. */
+  sealed interface Journal extends MasterReply permits JournalReply {}
+
   /**
    * What a chunk server is to do.
    *

@@ -204,6 +204,9 @@ public sealed interface MasterRequest extends Message {
   /** Requests about file content and its format. */
   sealed interface Content extends MasterRequest permits ExtentRequest, FeatureRequest {}
 
+  /** Requests that concern fsync journals. */
+  sealed interface Journal extends MasterRequest permits JournalRequest, CommittedRequest {}
+
   /**
    * From a chunk server, about once a second and at once when a task ended or a disk changed.
    * Answered by {@link MasterReply.Orders}.

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -91,7 +92,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       String hostPort, Message message, @Nullable ByteBuf payload, Duration timeout) {
     ByteBuf bytes = payload == null ? Unpooled.EMPTY_BUFFER : payload;
     try {
-      Lane lane = lane(hostPort);
+      Lane lane = lane(hostPort, message);
       Pending request = prepare(lane, message, bytes, timeout);
       if (!lane.limit().enter(request.payloadBytes())) {
         throw new AshlarException(
@@ -123,7 +124,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     }
     Pending request;
     try {
-      Lane lane = lane(hostPort);
+      Lane lane = lane(hostPort, message);
       request = prepare(lane, message, bytes, timeout);
       if (!lane.limit().enter(request.payloadBytes(), timeout.toNanos())) {
         throw new AshlarException(
@@ -198,7 +199,8 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     return new Pending(what, header, payload, System.nanoTime() + timeout.toNanos());
   }
 
-  private Lane lane(String hostPort) throws AshlarException {
+  /** The last lane is for journal records, which must not queue behind bulk data. */
+  private Lane lane(String hostPort, Message message) throws AshlarException {
     Lane[] known = lanes.get(hostPort);
     if (known == null) {
       if (closed.get()) {
@@ -216,11 +218,15 @@ public final class RpcClient implements RpcSender, AutoCloseable {
         throw new AshlarException(ErrorCode.INVALID, String.valueOf(e.getMessage()), e);
       }
     }
-    return known.length == 1 ? known[0] : known[ThreadLocalRandom.current().nextInt(known.length)];
+    int shared = known.length - 1;
+    return known[
+        message instanceof ReplicaRequest.AppendJournal
+            ? shared
+            : ThreadLocalRandom.current().nextInt(shared)];
   }
 
   private Lane[] lanesTo(HostPort address) {
-    Lane[] made = new Lane[options.connectionsPerAddress()];
+    Lane[] made = new Lane[options.connectionsPerAddress() + 1];
     for (int i = 0; i < made.length; i++) {
       made[i] = new Lane(address, expectedRole, loops, options, credentials);
     }

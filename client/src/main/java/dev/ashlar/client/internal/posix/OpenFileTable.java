@@ -8,14 +8,19 @@ import dev.ashlar.client.internal.write.SmallCommits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /** The files that this client has open, by inode. Thread-safe. */
@@ -32,6 +37,9 @@ public final class OpenFileTable {
 
   /** The final attributes of closed files, for answers that their last commit overtook. */
   private final LinkedHashMap<Long, Attr> recentlyClosed = new LinkedHashMap<>();
+
+  /** The files that may have a journal. */
+  private final Set<SharedFile> journaling = new LinkedHashSet<>();
 
   public OpenFileTable(ClientServices services, ClientLease lease) {
     this.services = services;
@@ -56,6 +64,7 @@ public final class OpenFileTable {
         return;
       }
       files.remove(file.inode());
+      journaling.remove(file);
       Attr last = file.published().attr();
       if (last != null) {
         recentlyClosed.putLast(file.inode(), last);
@@ -177,6 +186,35 @@ public final class OpenFileTable {
     if (file.isPresent()) {
       file.get().publish();
     }
+  }
+
+  public void force(SharedFile.Handle handle) throws AshlarException {
+    SharedFile file = handle.file();
+    file.force(handle);
+    if (file.hasJournal()) {
+      synchronized (this) {
+        journaling.add(file);
+      }
+    }
+  }
+
+  /**
+   * Looks a name up without interrupting this client's journals; pass the result to {@link
+   * #current}.
+   */
+  public Attr lookup(long parent, String name) throws AshlarException {
+    long[] own;
+    synchronized (this) {
+      journaling.removeIf(file -> !file.hasJournal());
+      own = journaling.stream().mapToLong(SharedFile::inode).toArray();
+    }
+    MasterRequest.Lookup query = new MasterRequest.Lookup(parent, name);
+    return services
+        .masters()
+        .query(
+            own.length == 0 ? query : new CommittedRequest.CommittedLookup(query, own),
+            MasterReply.AttrReply.class)
+        .attr();
   }
 
   public void invalidate(long inode) {

@@ -61,12 +61,12 @@ final class PublishedView {
 
   /** Fetches the attributes. */
   void refresh() throws AshlarException {
+    refresh(new MasterRequest.GetAttr(inode));
+  }
+
+  void refresh(MasterRequest query) throws AshlarException {
     try {
-      observe(
-          services
-              .masters()
-              .query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class)
-              .attr());
+      observe(services.masters().query(query, MasterReply.AttrReply.class).attr());
     } catch (AshlarException e) {
       keepIfDeleted(e);
     }

@@ -13,7 +13,9 @@ import dev.ashlar.client.internal.write.SmallCommits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply.Opened;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
 import java.time.Duration;
@@ -261,8 +263,15 @@ public final class SharedFile {
             a.policy());
   }
 
+  /** Whether {@link #attr} adds journaled changes, so that the masters need not fold them. */
+  boolean hasJournal() {
+    Writing w = writing;
+    return w != null && w.file.hasJournal() && !w.lease.isLost();
+  }
+
   public Attr refresh() throws AshlarException {
-    published.refresh();
+    MasterRequest.GetAttr query = new MasterRequest.GetAttr(inode);
+    published.refresh(hasJournal() ? new CommittedRequest.CommittedGetAttr(query) : query);
     return attr();
   }
 
@@ -353,6 +362,26 @@ public final class SharedFile {
     handle.check();
   }
 
+  /**
+   * Like {@link #sync}, through the journal if possible. The write-back publishes the changes
+   * later.
+   */
+  public void force(Handle handle) throws AshlarException {
+    handle.check();
+    Writing w = writing;
+    if (w != null && w.file.hasUnsyncedChanges()) {
+      try {
+        w.file.force(services.config().masterDeadline());
+      } catch (AshlarException e) {
+        rethrowUnlessRetired(w, e);
+        if (w.file.hasUnsyncedChanges()) {
+          throw changesLost(e);
+        }
+      }
+    }
+    handle.check();
+  }
+
   /** Publishes the changes so far. */
   void publish() throws AshlarException {
     Writing w = writing;
@@ -361,7 +390,7 @@ public final class SharedFile {
         var _ = w.file.fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         rethrowUnlessRetired(w, e);
-        if (w.file.isDirty()) {
+        if (w.file.hasUnsyncedChanges()) {
           throw changesLost(e);
         }
       }
@@ -409,7 +438,7 @@ public final class SharedFile {
   }
 
   private void abandon(Writing w, AshlarException cause) {
-    if (w.file.isDirty()) {
+    if (w.file.hasUnsyncedChanges()) {
       AshlarException failure = changesLost(cause);
       LOG.warn("{}", failure.getMessage());
       handles.stream().filter(Handle::writable).forEach(handle -> handle.failure = failure);
@@ -481,7 +510,7 @@ public final class SharedFile {
           finish(w, true);
         } catch (AshlarException e) {
           abandon(w, e);
-          if (w.file.isDirty()) {
+          if (w.file.hasUnsyncedChanges()) {
             throw e;
           }
         }
@@ -510,7 +539,7 @@ public final class SharedFile {
         if (last || isUnusable(w, e)) {
           abandon(w, e);
         }
-        if (w.file.isDirty()) {
+        if (w.file.hasUnsyncedChanges()) {
           throw e;
         }
       }

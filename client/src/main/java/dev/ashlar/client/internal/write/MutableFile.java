@@ -11,11 +11,14 @@ import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -24,6 +27,8 @@ import java.util.OptionalInt;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A leased file that can be changed anywhere. Changes collect in {@link PendingChanges} until an
@@ -42,6 +47,8 @@ public final class MutableFile implements WritableFile {
     /** Returns whether it moved any of the file's data. */
     boolean afterCommit(Attr attr, ExtentReply.Usage usage);
   }
+
+  private static final Logger LOG = LoggerFactory.getLogger(MutableFile.class);
 
   private static final int MAX_BUFFER_BYTES = 16 << 20;
 
@@ -70,10 +77,26 @@ public final class MutableFile implements WritableFile {
   private final PendingChanges pending;
   private final Publisher publisher;
   private final OverlayReader reader;
+  private final JournalWriter journal;
+  private final UnsyncedWrites unsynced = new UnsyncedWrites();
   private final Mutex commitLock;
   private final Mutex writeLock;
   private final Runnable flusher = this::flushBuffer;
   private volatile boolean closed;
+  private volatile boolean usingReserve;
+
+  /** The last change that was sent to a journal, and the last that it acknowledged. */
+  private volatile long sentSequence;
+
+  private volatile long journaledSequence;
+
+  /**
+   * The modification time in the last journal record. Guarded by {@code commitLock}, like the next
+   * field.
+   */
+  private long journaledModifiedNs;
+
+  private boolean commitScheduled;
 
   /** Set when the content is no longer known; nothing may be read or published after that. */
   private volatile @Nullable Throwable failure;
@@ -112,6 +135,7 @@ public final class MutableFile implements WritableFile {
         new PendingChanges(services.writeBack(), bufferBytes, attr.size(), allocator::discard);
     this.publisher = new Publisher(services, name, lease, attr, allocator, pending);
     this.reader = new OverlayReader(services, name, pending, publisher.committed());
+    this.journal = new JournalWriter(services, lease);
     this.commitLock = new Mutex(services.world());
     this.writeLock = new Mutex(services.world());
     services.writeBack().register(flusher);
@@ -132,6 +156,16 @@ public final class MutableFile implements WritableFile {
     return !publisher.isPublished(pending.sequence());
   }
 
+  /** Whether any change is neither published nor in a journal. */
+  public boolean hasUnsyncedChanges() {
+    return isDirty() && journaledSequence < pending.sequence();
+  }
+
+  /** Whether a journal may hold changes that this writer has not committed. */
+  public boolean hasJournal() {
+    return !publisher.isPublished(sentSequence);
+  }
+
   /** Whether an earlier failure has left the content unknown. */
   public boolean isBroken() {
     return failure != null;
@@ -142,6 +176,7 @@ public final class MutableFile implements WritableFile {
   }
 
   public void useReserve(boolean allowed) {
+    usingReserve = allowed;
     allocator.useReserve(allowed);
   }
 
@@ -206,6 +241,7 @@ public final class MutableFile implements WritableFile {
   }
 
   private void buffer(long offset, ByteBuffer bytes) throws AshlarException {
+    int length = bytes.remaining();
     if (!pending.hasRoom(bytes.remaining())) {
       flushBuffer();
     }
@@ -226,6 +262,7 @@ public final class MutableFile implements WritableFile {
         Waits.sleep(world, MEMORY_POLL_MS);
       }
     }
+    unsynced.add(offset, length);
     if (!pending.hasRoom(1)) {
       flushBuffer();
     }
@@ -330,6 +367,7 @@ public final class MutableFile implements WritableFile {
               offset,
               end,
               () -> {
+                unsynced.requireCommit();
                 pending.punch(offset, end);
                 return true;
               });
@@ -341,6 +379,16 @@ public final class MutableFile implements WritableFile {
     try (var _ = commitLock.lock()) {
       long end = punch(offset, length);
       publisher.resolveDoubt();
+      if (hasJournal()) {
+        // This commit lacks the journaled changes. Asking for the attributes makes the leader fold
+        // them.
+        journal.stop();
+        publisher.reload(
+            services
+                .masters()
+                .query(new MasterRequest.GetAttr(lease.inode()), MasterReply.AttrReply.class)
+                .attr());
+      }
       publisher.publishHole(offset, end);
     }
   }
@@ -354,6 +402,7 @@ public final class MutableFile implements WritableFile {
               size,
               Long.MAX_VALUE,
               () -> {
+                unsynced.requireCommit();
                 pending.resize(size);
                 return true;
               });
@@ -376,15 +425,92 @@ public final class MutableFile implements WritableFile {
     long sequence = pending.sequence();
     try (var _ = commitLock.lock(maxQueueTime)) {
       if (needsCommit(sequence)) {
-        PendingChanges.Snapshot snapshot;
-        try (var _ = writeLock.lock()) {
-          snapshot = snapshot();
-        }
-        publish(snapshot, modifiedClock.getAsLong(), Command.Link.NONE, false);
-        applyThrottle();
+        commit();
       }
       return attr();
     }
+  }
+
+  private void commit() throws AshlarException {
+    PendingChanges.Snapshot snapshot;
+    try (var _ = writeLock.lock()) {
+      snapshot = snapshot();
+    }
+    publish(snapshot, modifiedClock.getAsLong(), Command.Link.NONE, false);
+    applyThrottle();
+  }
+
+  /** Like {@link #fsync(Duration)}, through the journal if the changes are small. */
+  public void force(Duration maxQueueTime) throws AshlarException {
+    long sequence = pending.sequence();
+    try (var _ = commitLock.lock(maxQueueTime)) {
+      checkUsable();
+      if (journaledSequence < sequence && needsCommit(sequence) && !tryJournal()) {
+        commit();
+      }
+    }
+  }
+
+  private boolean tryJournal() throws AshlarException {
+    JournalFormat.Entry entry;
+    long sequence;
+    try (var _ = writeLock.lock()) {
+      // A record must continue the previous record or the committed version, without a gap.
+      boolean continues = journal.isActive() || publisher.isPublished(unsynced.since());
+      entry =
+          continues && !usingReserve ? unsynced.toEntry(pending, modifiedClock.getAsLong()) : null;
+      if (entry == null) {
+        return false;
+      }
+      sequence = pending.sequence();
+      unsynced.reset(sequence);
+    }
+    if (!journal.isActive() && !journal.tryOpen(attr().version())) {
+      return false;
+    }
+    sentSequence = sequence;
+    if (!journal.tryAppend(entry)) {
+      return false;
+    }
+    journaledSequence = sequence;
+    journaledModifiedNs = entry.modifiedNs();
+    if (!commitScheduled) {
+      services.world().startLight("ashlar-client-journal", this::commitWhenOld);
+      commitScheduled = true;
+    }
+    return true;
+  }
+
+  /**
+   * Commits the journal of an idle writer. If that is not possible, the next fsync or the leader
+   * ends it.
+   */
+  private void commitWhenOld() {
+    try {
+      for (long waitMs = JournalWriter.MAX_AGE.toMillis(); waitMs > 0; ) {
+        Waits.sleep(services.world(), waitMs);
+        try (var _ = commitLock.lock()) {
+          waitMs = journal.isActive() ? journal.remainingMs() : 0;
+          commitScheduled = waitMs > 0;
+          if (journal.isActive() && waitMs <= 0) {
+            commitJournaled();
+          }
+        }
+      }
+    } catch (AshlarException e) {
+      LOG.debug("The journal of {} is left to the leader: {}", name, e.getMessage());
+    }
+  }
+
+  private void commitJournaled() throws AshlarException {
+    PendingChanges.Snapshot snapshot;
+    try (var _ = writeLock.lock()) {
+      if (hasUnsyncedChanges()) {
+        return; // they must stay invisible
+      }
+      snapshot = snapshot();
+    }
+    publish(snapshot, journaledModifiedNs, Command.Link.NONE, false);
   }
 
   private void publish(
@@ -406,6 +532,8 @@ public final class MutableFile implements WritableFile {
   private PendingChanges.Snapshot snapshot() throws AshlarException {
     synchronized (pending) {
       checkUsable();
+      journal.stop();
+      unsynced.reset(pending.sequence());
       return mutate(pending::snapshot);
     }
   }

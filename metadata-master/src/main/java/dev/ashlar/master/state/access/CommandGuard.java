@@ -11,6 +11,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -92,6 +93,7 @@ public final class CommandGuard {
         attributes.clearSetId(m.inode());
       }
       case Command.Truncate m -> write(m.inode(), Command.Link.NONE);
+      case JournalCommand.OpenJournal m -> write(m.inode(), Command.Link.NONE);
       case Command.Commit m -> write(m.inode(), m.link());
       case ExtentCommand.CommitExtents m -> write(m.inode(), m.link());
       case PosixCommand.CommitSmallFiles m ->

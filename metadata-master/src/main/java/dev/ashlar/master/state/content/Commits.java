@@ -89,6 +89,7 @@ public final class Commits {
 
   /** Names the file and ends its lease, as far as the commit asks for that. */
   Attr finish(long inode, Command.Link link, boolean release) {
+    Journals.committed(c, inode);
     if (link.parent() != 0) {
       EntryRow there = c.entry(link.parent(), link.name());
       if (there != null) {

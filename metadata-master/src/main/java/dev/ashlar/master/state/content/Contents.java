@@ -69,6 +69,7 @@ public final class Contents {
   public void deleteInode(InodeRow row) {
     long inode = row.attr().inode();
     leases.end(inode);
+    Journals.fileDeleted(c, inode);
     switch (row.attr().type()) {
       case FILE, PACK -> format().delete(row.attr());
       case DIRECTORY, SYMLINK -> {}

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.extent.Migration;
@@ -7,7 +8,6 @@ import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
-import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
@@ -87,7 +87,7 @@ public final class ExtentCommands {
     return new MasterReply.Allocated(stage(m.inode(), m.epoch(), m.allocation()));
   }
 
-  private List<ChunkPlace> stage(long inode, long epoch, Allocation a) {
+  List<ChunkPlace> stage(long inode, long epoch, Allocation a) {
     if (a.count() == 0) {
       return List.of();
     }
@@ -112,18 +112,33 @@ public final class ExtentCommands {
     commits.checkName(file, m.link(), m.release());
     PendingEdits all = takeParts(m);
     Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), all.chunks());
-    for (Edit edit : all.edits()) {
-      requireRange(edit.offset(), edit.length());
-      if (edit.slot() != Edit.HOLE) {
-        requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
-      }
-    }
+    requireEdits(all.edits(), chunks);
     List<ChunkPlace> next = m.release() ? List.of() : stage(m.inode(), m.epoch(), m.next());
     c.accept();
     applyEdits(file.attr(), all.edits(), chunks, m.size());
     c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
     Attr attr = commits.finish(m.inode(), m.link(), m.release());
     return new Committed(attr, new ExtentView(c).usage(attr), next);
+  }
+
+  /** Publishes the content of a journal as the file's next version. */
+  void fold(InodeRow file, Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
+    requireSize(file.attr(), m.size());
+    Map<Integer, ChunkRow> chunks =
+        commitChunks(journal.stagingInode(), journal.epoch(), List.of(m.chunk()));
+    requireEdits(m.edits(), chunks);
+    c.accept();
+    applyEdits(file.attr(), m.edits(), chunks, m.size());
+    c.putAttr(file, Inodes.content(file.attr(), m.size(), m.modifiedNs(), c.nowNs()));
+  }
+
+  private static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
+    for (Edit edit : edits) {
+      requireRange(edit.offset(), edit.length());
+      if (edit.slot() != Edit.HOLE) {
+        requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
+      }
+    }
   }
 
   private void applyEdits(Attr file, List<Edit> edits, Map<Integer, ChunkRow> chunks, long size) {
@@ -313,9 +328,8 @@ public final class ExtentCommands {
     return new MasterReply.AttrReply(attr);
   }
 
-  private void requireVersion(Attr file, long base) {
-    FileMap map = c.fileMap(file.inode());
-    long written = map == null ? file.version() : map.version();
+  void requireVersion(Attr file, long base) {
+    long written = Journals.writtenVersion(c, file);
     if (base != ExtentCommand.LATEST && (base < written || base > file.version())) {
       throw new Refusal(
           ErrorCode.CONFLICT,

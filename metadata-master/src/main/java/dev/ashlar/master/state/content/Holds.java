@@ -107,6 +107,12 @@ public final class Holds {
 
   private void requestLease(long inode, HoldRow row, LeaseWish wish) {
     LeaseRow lease = c.lease(inode);
+    if (lease == null && Journals.openOf(c, inode) != null) {
+      if (wish == LeaseWish.RECALL && row.ticket == 0) {
+        update(inode, row, 0, c.nextEpoch());
+      }
+      return; // the lease is passed on when the journal has been folded
+    }
     if (lease == null) {
       update(inode, row, leases.open(inode, row.client), 0);
       return;
@@ -145,7 +151,7 @@ public final class Holds {
         queue.add(row);
       }
     }
-    if (!queue.isEmpty()) {
+    if (!queue.isEmpty() && Journals.openOf(c, inode) == null) {
       HoldRow next = Collections.min(queue, Comparator.comparingLong(HoldRow::ticket));
       long epoch = leases.open(inode, next.client);
       update(inode, next, epoch, 0);

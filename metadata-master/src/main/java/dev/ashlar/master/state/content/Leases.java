@@ -40,6 +40,12 @@ public final class Leases {
               + held.epoch()
               + ")");
     }
+    if (Journals.openOf(c, inode) != null) {
+      throw new Refusal(
+          ErrorCode.RETRY,
+          Inodes.path(c, inode)
+              + ": the journal of its previous writer is being recovered; see 'ashlar journal list'");
+    }
   }
 
   long open(long inode, long client) {
@@ -76,6 +82,7 @@ public final class Leases {
     dropStaged(inode, 0);
     dropPendingEdits(inode);
     c.delete(Table.WRITER_POLICIES.key(inode));
+    c.delete(Table.WRITER_VERSIONS.key(inode));
     new Holds(c).leaseEnded(inode);
   }
 

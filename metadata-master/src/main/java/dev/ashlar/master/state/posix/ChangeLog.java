@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 
 /**
  * The most recent changes to files and directories. The log is replicated, so a failover causes no
@@ -78,12 +79,21 @@ public final class ChangeLog {
   /** Logs a successful command, which changed the directory entries in {@code names}. */
   public static void record(
       Changes c, long client, Command command, Message reply, List<EntryChange> names) {
+    append(c, client, () -> names.isEmpty() ? inodeChanges(c, command, reply) : names);
+  }
+
+  /** Logs a change of content that the leader made on behalf of a client. */
+  public static void recordModified(Changes c, long client, long inode) {
+    append(c, client, () -> perName(c, ChangeKind.MODIFIED, inode));
+  }
+
+  private static void append(Changes c, long client, Supplier<List<EntryChange>> changes) {
     Head head = head(c);
     if (head.readers == 0) {
       return;
     }
     long next = head.next;
-    for (EntryChange change : names.isEmpty() ? inodeChanges(c, command, reply) : names) {
+    for (EntryChange change : changes.get()) {
       byte[] row = RecordCodec.encode(locate(c, client, change));
       c.put(Table.CHANGE_LOG.key(next), row);
       next += row.length;

@@ -85,6 +85,17 @@ public final class Keys {
     PACK_NUMBERS(48),
     /** (inode) of files whose policy changed under a lease, to the policy the writer knows. */
     WRITER_POLICIES(49),
+    /** (journal) of fsync journals, until their records are deleted. */
+    JOURNALS(105),
+    /** (inode), to its open journal. */
+    OPEN_JOURNALS(106),
+    /**
+     * (inode) of leased files whose journal the leader folded, to the version that the writer
+     * knows.
+     */
+    WRITER_VERSIONS(107),
+    /** (journal) of open journals whose file was deleted. */
+    ORPHAN_JOURNALS(108),
     /** (inode, client lease, hold) of files that stay when they are unlinked. */
     HOLDS(90),
     /** (client lease, hold) of the same, to the inode. */

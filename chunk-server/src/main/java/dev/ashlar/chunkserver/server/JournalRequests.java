@@ -1,0 +1,71 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ReplicaRequest;
+import io.netty.buffer.ByteBuf;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Checks requests to journal replicas and passes them to the disk, bypassing its {@link DiskLane}.
+ */
+@NullMarked
+record JournalRequests(TokenGate gate, Disks disks) {
+  /** The payload must stay valid until the result is complete. */
+  CompletableFuture<? extends ChunkReply> start(ReplicaRequest request, ByteBuf payload) {
+    BlockToken token = request.token();
+    long journal = token.chunk();
+    try {
+      gate.checkWrite(token, JournalFormat.block(journal, 0), JournalFormat.GROUP);
+      boolean fromLeader = token.epoch() == JournalFormat.FENCE_EPOCH;
+      if (token.epoch() <= 0 || fromLeader == (request instanceof ReplicaRequest.AppendJournal)) {
+        throw new AshlarException(
+            ErrorCode.BAD_TOKEN,
+            "Refused: only the writer appends to a journal, and only the leader fences or deletes it");
+      }
+      JournalStore store = disks.serving(request.disk()).journals();
+      return switch (request) {
+        case ReplicaRequest.AppendJournal m -> {
+          checkRecord(m.record(), payload.readableBytes());
+          yield store.append(journal, m.record(), token.epoch(), m.crcs(), payload.nioBuffers());
+        }
+        case ReplicaRequest.FenceJournal _ -> store.fence(journal);
+        case ReplicaRequest.DeleteJournal _ -> store.delete(journal);
+      };
+    } catch (AshlarException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /** A page of blocks for fsck, which learns about journals from the masters instead. */
+  static ChunkReply.Blocks listWithoutRecords(BlockStore store, BlockKey after, int limit)
+      throws AshlarException {
+    ChunkReply.Blocks page = store.list(after, limit);
+    while (true) {
+      var blocks = page.blocks().stream().filter(b -> b.group() != JournalFormat.GROUP).toList();
+      if (!blocks.isEmpty() || !page.more()) {
+        return new ChunkReply.Blocks(blocks, page.more());
+      }
+      page = store.list(page.blocks().getLast().block(), limit);
+    }
+  }
+
+  private static void checkRecord(int record, int bytes) throws AshlarException {
+    if (record < 1
+        || record > JournalFormat.MAX_RECORDS
+        || bytes < 1
+        || bytes > JournalFormat.MAX_RECORD_BYTES) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "A journal has records 1 to %d of 1 to %d bytes, not record %d of %d bytes"
+              .formatted(JournalFormat.MAX_RECORDS, JournalFormat.MAX_RECORD_BYTES, record, bytes));
+    }
+  }
+}

@@ -1,0 +1,82 @@
+package dev.ashlar.chunkserver.store;
+
+import static dev.ashlar.chunkserver.store.CrashJournalCheck.JOURNAL;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ChunkReply;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+@ExtendWith(QuietLog.class)
+class DiskJournalsTest {
+  private static final CrashIo.Kind KIND = new CrashIo.Kind(false, true, 1L << 40, 1 << 20);
+
+  private static CrashDisk.Image blank() {
+    return new CrashDisk.Image(new TreeMap<>(), null);
+  }
+
+  @Test
+  void recordOvertakesTheRestOfARunningBatch() throws IOException {
+    CrashLife life = CrashLife.begin(blank(), KIND);
+    try {
+      List<String> order = new ArrayList<>();
+      byte[] bytes = new byte[100];
+      life.store
+          .write(Bytes.write(CrashScript.key(1, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes))
+          .thenCompose(_ -> CrashJournalCheck.append(life.store, JOURNAL, 1, bytes))
+          .thenRun(() -> order.add("journal"));
+      life.store
+          .write(Bytes.write(CrashScript.key(2, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes))
+          .thenRun(() -> order.add("bulk"));
+      life.world.turn();
+      assertEquals(List.of("journal", "bulk"), order);
+    } finally {
+      life.end();
+    }
+  }
+
+  @Test
+  void fullDiskRefusesRecordsButTakesAFence() throws IOException {
+    CrashLife life = CrashLife.begin(blank(), new CrashIo.Kind(false, true, 100_000, 1 << 20));
+    try {
+      CrashJournalCheck.assertRefused(ErrorCode.NO_SPACE, life, 1);
+      assertEquals(new ChunkReply.JournalEnd(0, true), fence(life));
+      CrashJournalCheck.assertRefused(ErrorCode.STALE_EPOCH, life, 1);
+    } finally {
+      life.end();
+    }
+  }
+
+  @Test
+  void replicaThatLostItsLastRecordToDamageIsNotIntact() throws IOException {
+    CrashScript script = new CrashScript(KIND, 1);
+    script.append(JOURNAL, 1, 64);
+    script.append(JOURNAL, 2, 64);
+    script.rest();
+    long lastSeal = StoreChecks.rows(script.store().state()).getLast().extents().getLast().end();
+    script.end();
+    CrashDisk disk = new CrashDisk(blank());
+    script.history().forEach(disk::apply);
+    CrashDisk.Image image = disk.cut((_, _) -> true);
+    image.files().get(SegmentName.of(1))[(int) Address.position(lastSeal) + 20] ^= 1;
+
+    CrashLife life = CrashLife.begin(image, KIND);
+    try {
+      assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
+    } finally {
+      life.end();
+    }
+  }
+
+  private static ChunkReply.JournalEnd fence(CrashLife life) {
+    CompletableFuture<ChunkReply.JournalEnd> end = life.store.journals().fence(JOURNAL);
+    life.world.turn();
+    return end.resultNow();
+  }
+}

@@ -1,0 +1,274 @@
+package dev.ashlar.master.journal;
+
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
+
+/**
+ * Makes journaled fsyncs visible: a request that would show a file waits until the file's journal
+ * has been folded. This needs nothing from the caller, so it also serves read-only and older
+ * clients. Thread-safe; never blocks its caller.
+ */
+public final class JournalGate {
+  private static final int MAX_WAITING = 4_096;
+
+  /** Afterwards the client is told to retry. */
+  private static final long MAX_WAIT_NS = 1_500_000_000L;
+
+  private static final long POLL_NS = 20_000_000L;
+
+  /** Computes a reply from the current state. May run several times. */
+  public interface Query {
+    Message run() throws AshlarException;
+  }
+
+  private interface Wait<T> {
+    T until(long deadlineNs) throws AshlarException;
+  }
+
+  /** What a request does if a journal is stuck. */
+  private enum OnStuck {
+    FAIL,
+    PROCEED
+  }
+
+  private final JournalService journals;
+  private final World world;
+  private final Semaphore waiting = new Semaphore(MAX_WAITING);
+
+  public JournalGate(JournalService journals, World world) {
+    this.journals = journals;
+    this.world = world;
+  }
+
+  /**
+   * Answers a query after the read barrier, including every fsync that returned before this call.
+   */
+  public CompletableFuture<Message> answer(Message request, Query query) throws AshlarException {
+    if (!showsFiles(request) || journals.isReadOnly()) {
+      return CompletableFuture.completedFuture(query.run());
+    }
+    long confirmations = journals.confirmations();
+    boolean anyOpen = journals.read(Journals::anyOpen);
+    Message first = query.run();
+    if ((!anyOpen && confirmations == journals.confirmations())
+        || outdated(request, first).isEmpty()) {
+      return CompletableFuture.completedFuture(first);
+    }
+    return park(deadlineNs -> {
+      Set<Long> settled = new HashSet<>();
+      Message reply = first;
+      while (true) { // a name may lead to another file by now
+        List<Long> files = outdated(request, reply).stream().filter(settled::add).toList();
+        if (files.isEmpty() && !settled.isEmpty()) {
+          return reply;
+        }
+        awaitFolds(openJournals(files), onStuck(request), deadlineNs);
+        reply = query.run();
+        if (files.isEmpty() || reply instanceof MasterReply.Entries) {
+          return reply;
+        }
+      }
+    });
+  }
+
+  private static boolean showsFiles(Message request) {
+    return switch (request) {
+      case MasterRequest.Resolve _,
+          MasterRequest.Lookup _,
+          MasterRequest.GetAttr _,
+          MasterRequest.ReadDir _,
+          MasterRequest.Open _,
+          MasterRequest.GetLayout _,
+          ExtentRequest.OpenExtents _,
+          ExtentRequest.GetUsage _,
+          CommittedRequest.CommittedLookup _ ->
+          true;
+      // Readers pin. The writer and the compactor do not, and want the committed map.
+      case ExtentRequest.GetExtents m -> m.version() == ExtentCommand.LATEST && m.client() != 0;
+      default -> false;
+    };
+  }
+
+  /** A damaged file can still be listed and removed. */
+  private static OnStuck onStuck(Message request) {
+    return switch (request) {
+      case MasterRequest.Resolve _,
+          MasterRequest.Lookup _,
+          MasterRequest.ReadDir _,
+          CommittedRequest _ ->
+          OnStuck.PROCEED;
+      default -> OnStuck.FAIL;
+    };
+  }
+
+  /** The files in a reply that have a journal, or may have had one when the reply was computed. */
+  private List<Long> outdated(Message request, Message reply) {
+    Stream<Attr> shown =
+        switch (reply) {
+          case MasterReply.AttrReply m -> Stream.of(m.attr());
+          case MasterReply.Resolved m -> Stream.of(m.attr());
+          case MasterReply.Layout m -> Stream.of(m.attr());
+          case MasterReply.Entries m -> m.entries().stream().map(MasterReply.Entry::attr);
+          case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
+          case ExtentReply.FileUsage m -> Stream.of(m.attr());
+          default -> Stream.empty();
+        };
+    return journals.read(t ->
+        shown
+            .filter(attr -> attr.type() == FileType.FILE)
+            .filter(attr ->
+                !(request instanceof CommittedRequest m && m.ignoresJournalOf(attr.inode())))
+            .filter(attr -> !isCurrent(t, attr))
+            .map(Attr::inode)
+            .toList());
+  }
+
+  private static boolean isCurrent(Tables t, Attr shown) {
+    InodeRow file = t.inode(shown.inode());
+    return file != null
+        && file.attr().version() == shown.version()
+        && Journals.openOf(t, shown.inode()) == null;
+  }
+
+  private List<JournalRow> openJournals(List<Long> inodes) {
+    return journals.read(t ->
+        inodes.stream()
+            .flatMap(inode -> Optional.ofNullable(Journals.openOf(t, inode)).stream())
+            .toList());
+  }
+
+  /**
+   * Completes when a command that reads a file's content or returns its attributes may be proposed.
+   */
+  public CompletableFuture<Boolean> before(long client, Command command) {
+    long inode =
+        switch (command) {
+          case ExtentCommand.CloneRange m when m.sourceVersion() == ExtentCommand.LATEST ->
+              m.source();
+          case ExtentCommand.SetFilePolicy m -> m.inode();
+          case Command.SetAttr m -> m.inode();
+          case Command.HardLink m -> m.inode();
+          case PosixCommand.HoldFile m -> m.inode();
+          case PosixCommand.SetLocks m -> m.key().inode();
+          default -> 0;
+        };
+    JournalRow journal = inode == 0 ? null : journals.read(t -> Journals.openOf(t, inode));
+    boolean locks = command instanceof PosixCommand.SetLocks;
+    if (journal == null || (locks && journals.read(t -> Journals.writer(t, journal) == client))) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return park(deadlineNs -> {
+      try {
+        awaitFolds(List.of(journal), locks ? OnStuck.PROCEED : OnStuck.FAIL, deadlineNs);
+        return true;
+      } catch (AshlarException e) {
+        // This may repeat a command that was applied, so the answer must not be final.
+        // It names no path, because permissions have not been checked yet.
+        throw notRecovered(journal);
+      }
+    });
+  }
+
+  /**
+   * Delays the reply to a command that may have deleted a file until its writer is fenced, or
+   * briefly. Never fails.
+   */
+  public CompletableFuture<Message> after(Command command, Message reply) {
+    boolean mayDelete =
+        switch (command) {
+          case Command.Unlink _, Command.Rename _, Command.CommitPack _ -> true;
+          case Command.Commit m -> m.link().replace();
+          case ExtentCommand.CommitExtents m -> m.link().replace();
+          default -> false;
+        };
+    if (!mayDelete || journals.read(Journals::orphans).isEmpty()) {
+      return CompletableFuture.completedFuture(reply);
+    }
+    return park(
+            deadlineNs -> {
+              awaitFolds(journals.read(Journals::orphans), OnStuck.PROCEED, deadlineNs);
+              return reply;
+            })
+        .exceptionally(_ -> reply);
+  }
+
+  private void awaitFolds(List<JournalRow> open, OnStuck onStuck, long deadlineNs)
+      throws AshlarException {
+    open.forEach(journals::fold);
+    for (JournalRow journal : open) {
+      while (journals.isOpen(journal)) {
+        Optional<AshlarException> stuck = journals.stuck(journal);
+        if (stuck.isPresent()) {
+          if (onStuck == OnStuck.FAIL) {
+            throw stuck.get();
+          }
+          break;
+        }
+        if (world.nanoTime() - deadlineNs > 0) {
+          throw notRecovered(journal);
+        }
+        CompletableFuture<?> attempt = journals.fold(journal);
+        var _ =
+            DiskCalls.await(world, attempt.isDone() ? new CompletableFuture<>() : attempt, POLL_NS);
+      }
+    }
+  }
+
+  private static AshlarException notRecovered(JournalRow journal) {
+    return new AshlarException(
+        ErrorCode.RETRY,
+        "The journal of inode "
+            + journal.inode()
+            + " is not recovered yet; see 'ashlar journal list'");
+  }
+
+  private <T> CompletableFuture<T> park(Wait<T> wait) {
+    if (!waiting.tryAcquire()) {
+      return CompletableFuture.failedFuture(
+          new AshlarException(ErrorCode.RETRY, "Too many requests are waiting for journals"));
+    }
+    CompletableFuture<T> result = new CompletableFuture<>();
+    world.startLight(
+        "master-journal-wait",
+        () -> {
+          try {
+            result.complete(wait.until(world.nanoTime() + MAX_WAIT_NS));
+          } catch (AshlarException e) {
+            result.completeExceptionally(e);
+          } catch (Refusal refusal) {
+            result.completeExceptionally(refusal.exception());
+          } catch (RuntimeException | VirtualMachineError e) { // for example, the store was closed
+            result.completeExceptionally(
+                new AshlarException(
+                    ErrorCode.RETRY, "The master cannot read its metadata: " + e, e));
+          } finally {
+            waiting.release();
+          }
+        });
+    return result;
+  }
+}

@@ -1,0 +1,115 @@
+package dev.ashlar.master.journal;
+
+import dev.ashlar.master.leader.GroupChooser;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.Queries;
+import dev.ashlar.master.state.content.SpaceReserve;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.JournalCommand;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+
+/** Chooses the disks of journals, and of the mirrored chunks that they are folded into. */
+record JournalPlacement(Metadata metadata, ClusterView view, GroupChooser chooser) {
+
+  /**
+   * Picks m+1 disks of one placement group, so any failure that loses the journal would lose a
+   * chunk too.
+   */
+  JournalCommand.OpenJournal place(JournalCommand.OpenJournal m) throws AshlarException {
+    Policy policy = Policy.parse(metadata.read(txn -> new Queries(txn).attr(m.inode())).policy());
+    long id = choose(policy, false);
+    GroupRow group = Objects.requireNonNull(metadata.read(txn -> new Tables(txn).group(id)));
+    Topology topology = metadata.topology();
+    ClusterView ordinary = SpaceReserve.excludedFrom(view);
+    Predicate<Long> usable =
+        disk -> ordinary.disk(disk).writable() && !topology.lifecycle().draining(disk);
+    List<Long> members =
+        IntStream.range(0, policy.width()).mapToObj(group::target).filter(usable).toList();
+    int needed = policy.m() + 2; // after m losses, a fold still finds two disks
+    if (members.size() < policy.minimumBlocks()
+        || members.size() <= policy.m()
+        || topology.disks().keySet().stream().filter(usable).limit(needed).count() < needed) {
+      throw new AshlarException(
+          ErrorCode.NO_SPACE, "Too few disks are available for a journal of policy " + policy);
+    }
+    return new JournalCommand.OpenJournal(
+        m.inode(),
+        m.epoch(),
+        m.baseVersion(),
+        id,
+        spread(topology, members, policy.m() + 1, usable));
+  }
+
+  /**
+   * A group for folded data. If too few disks are left for a complete one, creates one that
+   * includes absent disks.
+   */
+  long foldGroup(Policy mirror) throws AshlarException {
+    try {
+      return choose(mirror, true);
+    } catch (AshlarException e) {
+      Topology topology = metadata.reload();
+      Predicate<Long> writable = disk -> SpaceReserve.includedIn(view).disk(disk).writable();
+      long[] disks = spread(topology, topology.disks().keySet(), mirror.width(), writable);
+      if (Arrays.stream(disks).boxed().filter(writable).count() < mirror.minimumBlocks()) {
+        throw e;
+      }
+      if (find(topology, mirror, disks).isEmpty()) {
+        metadata.decide(new LogCommand.CreateGroup(mirror.toString(), disks));
+      }
+      return find(metadata.reload(), mirror, disks).orElseThrow(() -> e).id();
+    }
+  }
+
+  private static Optional<GroupRow> find(Topology topology, Policy policy, long[] disks) {
+    return topology.groups().values().stream()
+        .filter(g -> g.policy().equals(policy.toString()) && Arrays.equals(g.members(), disks))
+        .findFirst();
+  }
+
+  private long choose(Policy policy, boolean forFold) throws AshlarException {
+    return chooser.groups(policy, Allocation.of(policy.toString(), 0, 1, forFold), forFold)[0];
+  }
+
+  /**
+   * Up to {@code count} disks: preferred ones first, over as many domains and hosts as possible.
+   */
+  static long[] spread(
+      Topology topology, Collection<Long> candidates, int count, Predicate<Long> preferred) {
+    List<Long> left = new ArrayList<>(candidates);
+    Map<String, Integer> domains = new HashMap<>();
+    Map<String, Integer> hosts = new HashMap<>();
+    Comparator<Long> order =
+        Comparator.<Long, Boolean>comparing(disk -> !preferred.test(disk))
+            .thenComparing(disk -> hosts.getOrDefault(topology.host(disk), 0))
+            .thenComparing(disk -> domains.getOrDefault(topology.domain(disk), 0));
+    long[] chosen = new long[Math.min(count, left.size())];
+    for (int i = 0; i < chosen.length; i++) {
+      Long best = Collections.min(left, order);
+      left.remove(best);
+      domains.merge(topology.domain(best), 1, Integer::sum);
+      hosts.merge(topology.host(best), 1, Integer::sum);
+      chosen[i] = best;
+    }
+    return chosen;
+  }
+}

@@ -1,0 +1,344 @@
+package dev.ashlar.master.journal;
+
+import dev.ashlar.master.health.DiskNames;
+import dev.ashlar.master.leader.GroupChooser;
+import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides when journals are folded and deleted during one term, and reports those that are stuck.
+ * Thread-safe.
+ */
+public final class JournalService {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalService.class);
+
+  /** Beyond about this many, writers commit instead. */
+  private static final int MAX_JOURNALS = 4_096;
+
+  private static final int FOLD_THREADS = 4;
+  private static final int MAX_HEALTH_REASONS = 20;
+
+  /** Writers commit long before this. */
+  private static final long MAX_AGE_NS = 10_000_000_000L;
+
+  private static final long MIN_RETRY_NS = 100_000_000L;
+  private static final long MAX_RETRY_NS = 2_000_000_000L;
+
+  private static final String REMEDY =
+      "Bring its disks back, or add disks if none has space. If they are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
+
+  /** The soft state of one journal, guarded by the service. */
+  private static final class Progress {
+    final long seenNs;
+    CompletableFuture<?> task = CompletableFuture.completedFuture(true);
+    boolean failing;
+    long failingSinceNs;
+    long retryAtNs;
+    @Nullable AshlarException stuck;
+
+    Progress(long nowNs) {
+      seenNs = nowNs;
+      retryAtNs = nowNs;
+    }
+  }
+
+  private final Metadata metadata;
+  private final World world;
+  private final long stuckAfterNs;
+  private final JournalPlacement placement;
+  private final JournalFolder folder;
+  private final BooleanSupplier readOnly;
+  private final LongConsumer compareDisk;
+
+  /** Its threads end when idle, so it needs no shutdown at the end of the term. */
+  private final ExecutorService pool;
+
+  private final Map<Long, Progress> progress = new TreeMap<>();
+  private final AtomicLong confirmations = new AtomicLong();
+  private volatile int count;
+
+  /**
+   * @param readOnly whether restored metadata awaits acceptance
+   * @param compareDisk schedules a block report
+   */
+  public JournalService(
+      Metadata metadata,
+      DiskCalls calls,
+      GroupChooser chooser,
+      BooleanSupplier readOnly,
+      LongConsumer compareDisk,
+      Duration suspectAfter) {
+    // Until dead servers are suspected, folds can fail just because their disks are still chosen.
+    stuckAfterNs = suspectAfter.toNanos() + MAX_RETRY_NS;
+    this.metadata = metadata;
+    this.readOnly = readOnly;
+    this.compareDisk = compareDisk;
+    world = calls.world();
+    placement = new JournalPlacement(metadata, calls.view(), chooser);
+    folder = new JournalFolder(metadata, calls, placement);
+    pool = world.pool("master-journal", FOLD_THREADS, MAX_JOURNALS);
+  }
+
+  <T extends @Nullable Object> T read(Function<Tables, T> query) {
+    return metadata.read(txn -> query.apply(new Tables(txn)));
+  }
+
+  boolean isReadOnly() {
+    return readOnly.getAsBoolean();
+  }
+
+  /** Grows before the first record of any journal is acknowledged. */
+  long confirmations() {
+    return confirmations.get();
+  }
+
+  /** Chooses the replicas. Refuses with NO_SPACE, which clients do not retry. */
+  public Command fill(JournalCommand.OpenJournal command) throws AshlarException {
+    if (count >= MAX_JOURNALS) {
+      throw new AshlarException(
+          ErrorCode.NO_SPACE, "The cluster has " + MAX_JOURNALS + " journals already");
+    }
+    try {
+      return placement.place(command);
+    } catch (AshlarException e) {
+      throw new AshlarException(ErrorCode.NO_SPACE, String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** One round, on the duty thread. */
+  public void run(Topology topology) {
+    List<JournalRow> journals;
+    synchronized (this) {
+      journals = read(Journals::all);
+      progress
+          .keySet()
+          .retainAll(journals.stream().map(JournalRow::id).collect(Collectors.toSet()));
+    }
+    count = journals.size();
+    for (JournalRow journal : journals) {
+      if (!isOpen(journal)) {
+        delete(journal);
+      } else if (needsFold(journal, topology)) {
+        var _ = fold(journal);
+      }
+    }
+  }
+
+  boolean isOpen(JournalRow journal) {
+    return read(t -> Journals.isOpen(t, journal));
+  }
+
+  private boolean needsFold(JournalRow journal, Topology topology) {
+    return world.nanoTime() - progressOf(journal).seenNs > MAX_AGE_NS
+        || read(t -> Journals.writer(t, journal) == 0)
+        || Arrays.stream(journal.disks())
+            .anyMatch(disk ->
+                !placement.view().disk(disk).health().readable()
+                    || topology.lifecycle().draining(disk));
+  }
+
+  private synchronized Progress progressOf(JournalRow journal) {
+    return progress.computeIfAbsent(journal.id(), _ -> new Progress(world.nanoTime()));
+  }
+
+  private void delete(JournalRow journal) {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    synchronized (this) {
+      Progress state = progressOf(journal);
+      state.stuck = null;
+      if (!state.task.isDone()) {
+        return; // a running fold could leave a fence behind
+      }
+      state.task = done;
+    }
+    var _ =
+        folder
+            .delete(journal)
+            .thenAccept(left -> left.forEach(compareDisk::accept))
+            .whenComplete((_, _) -> done.complete(true));
+  }
+
+  /**
+   * Starts a fold unless one runs or has just failed. The result completes when the attempt has
+   * ended.
+   */
+  synchronized CompletableFuture<?> fold(JournalRow journal) {
+    Progress state = progressOf(journal);
+    if (state.task.isDone() && world.nanoTime() - state.retryAtNs >= 0) {
+      CompletableFuture<Boolean> done = new CompletableFuture<>();
+      try {
+        pool.execute(() -> {
+          try {
+            attempt(journal);
+          } finally {
+            done.complete(true);
+          }
+        });
+        state.task = done;
+      } catch (RejectedExecutionException e) {
+        LOG.debug("Too many folds are queued; journal {} waits", journal.id());
+      }
+    }
+    return state.task;
+  }
+
+  private void attempt(JournalRow journal) {
+    try {
+      if (metadata.replicator().isLeader() && isOpen(journal)) {
+        boolean abandoned = read(t -> Journals.writer(t, journal) == 0);
+        int records = folder.fold(journal, false).entries().size();
+        if (abandoned) {
+          LOG.info("Recovered {} fsyncs from the journal of {}", records, path(journal));
+        }
+      }
+    } catch (AshlarException | RuntimeException e) {
+      if (metadata.replicator().isLeader()
+          && isOpen(journal)) { // otherwise the store may be closed
+        failed(journal, Metadata.explain(e));
+      }
+    }
+  }
+
+  private void failed(JournalRow journal, AshlarException cause) {
+    Topology topology = metadata.topology();
+    String problem =
+        "The last fsyncs of "
+            + path(journal)
+            + " cannot be recovered from its journal on disks "
+            + Arrays.stream(journal.disks())
+                .mapToObj(disk -> DiskNames.of(topology, disk))
+                .collect(Collectors.joining(", "))
+            + ": "
+            + cause.getMessage();
+    if (cause.code() == ErrorCode.INTERNAL) {
+      LOG.error("{}", problem, cause);
+    }
+    long now = world.nanoTime();
+    synchronized (this) {
+      Progress state = progressOf(journal);
+      if (!state.failing) {
+        state.failing = true;
+        state.failingSinceNs = now;
+      }
+      state.retryAtNs =
+          now + Math.clamp((now - state.failingSinceNs) / 4, MIN_RETRY_NS, MAX_RETRY_NS);
+      if (now - state.failingSinceNs >= stuckAfterNs) {
+        if (state.stuck == null) {
+          LOG.warn("{}", problem);
+        }
+        state.stuck =
+            new AshlarException(
+                cause.code() == ErrorCode.DATA_LOST ? ErrorCode.DATA_LOST : ErrorCode.DATA_AWAY,
+                problem);
+      }
+    }
+  }
+
+  private String path(JournalRow journal) {
+    return read(t -> Inodes.path(t, journal.inode()));
+  }
+
+  /** The error for readers of a stuck journal's file. */
+  synchronized Optional<AshlarException> stuck(JournalRow journal) {
+    return Optional.ofNullable(progressOf(journal).stuck)
+        .map(e -> new AshlarException(e.code(), e.getMessage() + ". " + REMEDY));
+  }
+
+  public synchronized List<HealthReason> healthReasons() {
+    return progress.values().stream()
+        .flatMap(state -> Optional.ofNullable(state.stuck).stream())
+        .limit(MAX_HEALTH_REASONS)
+        .map(e -> HealthReason.error("JOURNAL_STUCK", String.valueOf(e.getMessage()), REMEDY))
+        .toList();
+  }
+
+  /** To be called after the read barrier. */
+  public MasterReply answer(JournalRequest request) throws AshlarException {
+    return switch (request) {
+      case JournalRequest.ConfirmJournal m -> confirm(m.journal());
+      case JournalRequest.ListJournals _ ->
+          new JournalReply.Journals(
+              read(Journals::all).stream().filter(this::isOpen).map(this::describe).toList());
+      case JournalRequest.SalvageJournal m -> salvage(m.inode());
+    };
+  }
+
+  private MasterReply confirm(long id) throws AshlarException {
+    confirmations.incrementAndGet();
+    JournalRow journal = read(t -> Journals.find(t, id));
+    if (journal == null
+        || isReadOnly()
+        || !read(t -> Journals.isOpen(t, journal) && Journals.writer(t, journal) != 0)) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT, "Journal " + Long.toHexString(id) + " or its lease has ended");
+    }
+    return new MasterReply.Done();
+  }
+
+  private JournalReply.JournalInfo describe(JournalRow journal) {
+    String problem =
+        isReadOnly()
+            ? "The file shows its last commit. Its journal is applied after 'ashlar metadata accept', if the disks still have it"
+            : stuck(journal).map(Throwable::getMessage).orElse("");
+    return new JournalReply.JournalInfo(
+        journal.inode(),
+        path(journal),
+        journal.disks(),
+        read(t -> Journals.writer(t, journal) != 0),
+        problem);
+  }
+
+  private MasterReply salvage(long inode) throws AshlarException {
+    JournalRow journal = read(t -> Journals.openOf(t, inode));
+    if (journal == null || isReadOnly() || stuck(journal).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          read(t -> Inodes.path(t, inode)) + " has no stuck journal; see 'ashlar journal list'");
+    }
+    if (read(t -> Journals.writer(t, journal) != 0)) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          path(journal)
+              + " is still open for writing, and its writer can commit the data: wait for that, or stop the writer");
+    }
+    JournalReader.Prefix kept = folder.fold(journal, true);
+    String outcome =
+        "Salvaged "
+            + kept.entries().size()
+            + " fsyncs from the journal of "
+            + path(journal)
+            + (kept.loss().isEmpty() ? "; none was lost" : "; any later ones are lost");
+    LOG.warn("{}", outcome);
+    return new MasterReply.Text(outcome);
+  }
+}

@@ -1,0 +1,33 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.Tag;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The leader's commands on fsync journals. The fold commands fail with CONFLICT once the journal
+ * has ended.
+ */
+@NullMarked
+public sealed interface JournalLogCommand extends LogCommand.Journal {
+  /** Stages a chunk in slot 0 for the journal's data, replacing that of an earlier attempt. */
+  @Tag(2100)
+  record StageFold(long journal, String policy, long group) implements JournalLogCommand {}
+
+  /** Ends a fenced journal and publishes its records; {@code content} is null if there are none. */
+  @Tag(2101)
+  record FinishFold(long journal, @Nullable FoldedContent content) implements JournalLogCommand {}
+
+  /** The effect of all records. Later edits win. */
+  record FoldedContent(
+      CommittedChunk chunk, List<ExtentCommand.Edit> edits, long size, long modifiedNs) {}
+
+  /**
+   * Forgets an ended journal. Block reports remove its records from disks that were unavailable.
+   */
+  @Tag(2102)
+  record ForgetJournal(long journal) implements JournalLogCommand {}
+}

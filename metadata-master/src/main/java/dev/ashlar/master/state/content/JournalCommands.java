@@ -1,0 +1,138 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.JournalLogCommand;
+import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.namespace.Names;
+import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the commands on {@link Journals}. */
+@NullMarked
+public final class JournalCommands {
+  private final Changes c;
+  private final Leases leases;
+  private final ExtentCommands extents;
+
+  public JournalCommands(Changes c) {
+    c.requireLevel(FeatureLevel.JOURNAL, "The fsync journal");
+    this.c = c;
+    leases = new Leases(c);
+    Contents contents = new Contents(c, leases);
+    extents =
+        new ExtentCommands(
+            c, leases, new Staging(c), new Commits(c, leases, contents, new Names(c, contents)));
+  }
+
+  public MasterReply open(long client, JournalCommand.OpenJournal m) {
+    leases.require(m.inode(), m.epoch(), client);
+    Attr file = Inodes.file(c, m.inode()).attr();
+    extents.requireVersion(file, m.baseVersion());
+    if (Journals.openOf(c, m.inode()) != null
+        || c.bytes(Table.WRITER_VERSIONS.key(m.inode())) != null) {
+      throw new Refusal(
+          ErrorCode.CONFLICT, "inode " + m.inode() + ": commit before opening another journal");
+    }
+    if (m.disks().length != Inodes.policy(file.policy()).m() + 1) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "inode " + m.inode() + ": its policy changed while a journal was being placed");
+    }
+    long id = c.nextChunk();
+    c.put(
+        Table.JOURNALS.key(id),
+        new JournalRow(id, m.inode(), m.epoch(), m.group(), m.disks(), c.nextInode()));
+    c.put(Table.OPEN_JOURNALS.key(m.inode()), new Journals.OpenRow(id));
+    List<BlockPlace> replicas =
+        Arrays.stream(m.disks()).mapToObj(disk -> new BlockPlace("", disk, false)).toList();
+    BlockToken unsigned =
+        new BlockToken(
+            id,
+            JournalFormat.VERSION,
+            BlockToken.WRITE,
+            m.epoch(),
+            JournalFormat.GROUP,
+            0,
+            0,
+            new byte[0]);
+    return new JournalReply.JournalOpened(
+        new ChunkPlace(
+            0,
+            id,
+            JournalFormat.VERSION,
+            0,
+            0,
+            0,
+            JournalFormat.GROUP,
+            0,
+            replicas,
+            new int[0],
+            unsigned));
+  }
+
+  public MasterReply apply(JournalLogCommand command) {
+    switch (command) {
+      case JournalLogCommand.StageFold m -> {
+        JournalRow journal = requireOpen(m.journal());
+        return new MasterReply.Allocated(
+            extents.stage(
+                journal.stagingInode(),
+                journal.epoch(),
+                ExtentCommand.Allocation.of(m.policy(), 0, 1, true)
+                    .withGroups(new long[] {m.group()})));
+      }
+      case JournalLogCommand.FinishFold m -> finish(requireOpen(m.journal()), m.content());
+      case JournalLogCommand.ForgetJournal m -> {
+        JournalRow journal = Journals.find(c, m.journal());
+        if (journal != null && !Journals.isOpen(c, journal)) {
+          c.delete(Table.JOURNALS.key(m.journal()));
+        }
+      }
+    }
+    return new MasterReply.Done();
+  }
+
+  private JournalRow requireOpen(long id) {
+    JournalRow journal = Journals.find(c, id);
+    if (journal == null || !Journals.isOpen(c, journal)) {
+      throw new Refusal(ErrorCode.CONFLICT, "Journal " + Long.toHexString(id) + " has ended");
+    }
+    return journal;
+  }
+
+  private void finish(JournalRow journal, JournalLogCommand.@Nullable FoldedContent content) {
+    InodeRow file = c.inode(journal.inode());
+    long writer = Journals.writer(c, journal);
+    if (file != null && content != null) {
+      if (writer != 0) {
+        c.put(
+            Table.WRITER_VERSIONS.key(journal.inode()),
+            new Journals.WriterVersion(Journals.writtenVersion(c, file.attr())));
+      }
+      extents.fold(file, journal, content);
+      ChangeLog.recordModified(c, writer, journal.inode());
+    }
+    Journals.end(c, journal);
+    if (writer == 0) {
+      new Holds(c).leaseEnded(journal.inode());
+    }
+  }
+}

@@ -1,0 +1,110 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.LeaseOwner;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.message.Attr;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicated state of fsync journals.
+ *
+ * <pre>
+ * open --the writer commits, or the leader folds it--> ended --records deleted--> forgotten
+ * </pre>
+ *
+ * <p>A file has at most one open journal. It outlives its lease, and no new lease is granted until
+ * it has ended.
+ */
+@NullMarked
+public final class Journals {
+  /**
+   * A journal.
+   *
+   * @param epoch the writer's lease
+   * @param group the placement group that {@code disks} were chosen from
+   * @param stagingInode an otherwise unused inode number, under which the leader stages its chunk
+   */
+  public record JournalRow(
+      long id, long inode, long epoch, long group, long[] disks, long stagingInode) {}
+
+  record OpenRow(long journal) {}
+
+  record WriterVersion(long version) {}
+
+  private Journals() {}
+
+  /** An open or ended journal. */
+  public static @Nullable JournalRow find(Tables t, long id) {
+    return t.get(JournalRow.class, Table.JOURNALS.key(id));
+  }
+
+  /** All open and ended journals. */
+  public static List<JournalRow> all(Tables t) {
+    return t.all(JournalRow.class, Table.JOURNALS.key()).stream().map(Found::row).toList();
+  }
+
+  public static @Nullable JournalRow openOf(Tables t, long inode) {
+    OpenRow open = t.get(OpenRow.class, Table.OPEN_JOURNALS.key(inode));
+    return open == null ? null : find(t, open.journal);
+  }
+
+  public static boolean anyOpen(Tables t) {
+    return !t.keys(Table.OPEN_JOURNALS.key(), 1).isEmpty();
+  }
+
+  public static boolean isOpen(Tables t, JournalRow journal) {
+    return new OpenRow(journal.id)
+        .equals(t.get(OpenRow.class, Table.OPEN_JOURNALS.key(journal.inode)));
+  }
+
+  /** The client that writes a journal, or 0 once its lease has ended. */
+  public static long writer(Tables t, JournalRow journal) {
+    LeaseOwner owner = t.leaseOwner(journal.epoch);
+    return owner == null ? 0 : owner.client();
+  }
+
+  /** The open journals of deleted files. They only have to be fenced. */
+  public static List<JournalRow> orphans(Tables t) {
+    return t.all(JournalRow.class, Table.ORPHAN_JOURNALS.key()).stream().map(Found::row).toList();
+  }
+
+  /**
+   * The version at which a writer last changed the content. A fold under its lease does not count.
+   */
+  static long writtenVersion(Tables t, Attr file) {
+    WriterVersion known = t.get(WriterVersion.class, Table.WRITER_VERSIONS.key(file.inode()));
+    if (known != null) {
+      return known.version;
+    }
+    FileMap map = t.fileMap(file.inode());
+    return map == null ? file.version() : map.version();
+  }
+
+  /** A commit by the lease holder includes everything that it has journaled. */
+  static void committed(Changes c, long inode) {
+    c.delete(Table.WRITER_VERSIONS.key(inode));
+    JournalRow journal = openOf(c, inode);
+    if (journal != null) {
+      end(c, journal);
+    }
+  }
+
+  static void fileDeleted(Changes c, long inode) {
+    JournalRow journal = openOf(c, inode);
+    if (journal != null) {
+      c.put(Table.ORPHAN_JOURNALS.key(journal.id), journal);
+    }
+  }
+
+  static void end(Changes c, JournalRow journal) {
+    c.delete(Table.OPEN_JOURNALS.key(journal.inode));
+    c.delete(Table.ORPHAN_JOURNALS.key(journal.id));
+    new Leases(c).dropStaged(journal.stagingInode, 0);
+  }
+}

@@ -1,0 +1,43 @@
+package dev.ashlar.protocol;
+
+import dev.ashlar.protocol.message.ExtentCommand;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * How an fsync journal is stored. Its id is a chunk id, and record n is the sealed block with index
+ * n on every replica. Block 0 is the fence.
+ */
+@NullMarked
+public final class JournalFormat {
+  /** The placement group in the blocks and tokens of journals. No real group has this id. */
+  public static final long GROUP = 0;
+
+  public static final long VERSION = 1;
+
+  /** The epoch of the leader's tokens, above that of every writer. */
+  public static final long FENCE_EPOCH = Long.MAX_VALUE;
+
+  public static final int MAX_RECORDS = 1_024;
+
+  /** Encoded bytes of all records. Their data fits into one block and one request. */
+  public static final int MAX_BYTES = 4 << 20;
+
+  /** Ranges of all records. They fit into one commit. */
+  public static final int MAX_RANGES = ExtentCommand.MAX_EDITS;
+
+  /** Encoded bytes of one record. */
+  public static final int MAX_RECORD_BYTES = 272 << 10;
+
+  /** Bytes at a file offset. */
+  public record Write(long offset, byte[] bytes) {}
+
+  /** The content of a record: the writes of one fsync, and the file's size and time after them. */
+  public record Entry(long size, long modifiedNs, List<Write> writes) {}
+
+  private JournalFormat() {}
+
+  public static BlockKey block(long journal, int record) {
+    return new BlockKey(journal, VERSION, record);
+  }
+}

@@ -1,0 +1,35 @@
+package dev.ashlar.protocol.message;
+
+import java.util.Arrays;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Linearizable queries that accept the last commit of some files, so that their journals can stay
+ * open.
+ */
+@NullMarked
+public sealed interface CommittedRequest extends MasterRequest.Journal {
+  MasterRequest query();
+
+  /** Whether the answer may lack the journaled writes of this file. */
+  default boolean ignoresJournalOf(long inode) {
+    return true;
+  }
+
+  /**
+   * @param inodes the files that the caller is writing
+   */
+  @Tag(2110)
+  record CommittedLookup(MasterRequest.Lookup query, long[] inodes) implements CommittedRequest {
+    @Override
+    public boolean ignoresJournalOf(long inode) {
+      return Arrays.stream(inodes).anyMatch(own -> own == inode);
+    }
+  }
+
+  @Tag(2111)
+  record CommittedGetAttr(MasterRequest.GetAttr query) implements CommittedRequest {}
+
+  @Tag(2112)
+  record CommittedReadDir(MasterRequest.ReadDir query) implements CommittedRequest {}
+}

@@ -1,0 +1,25 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Replies to {@link JournalCommand} and {@link JournalRequest}. */
+@NullMarked
+public sealed interface JournalReply extends MasterReply.Journal {
+  /**
+   * @param place its chunk is the journal's id, and its blocks are the replicas
+   */
+  @Tag(2150)
+  record JournalOpened(ChunkPlace place) implements JournalReply {}
+
+  /**
+   * An open journal.
+   *
+   * @param leased whether its writer still holds the lease
+   * @param problem why it cannot be recovered; empty if nothing is wrong
+   */
+  record JournalInfo(long inode, String path, long[] disks, boolean leased, String problem) {}
+
+  @Tag(2151)
+  record Journals(List<JournalInfo> journals) implements JournalReply {}
+}
