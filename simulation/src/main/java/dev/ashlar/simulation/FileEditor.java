@@ -2,6 +2,7 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
@@ -43,6 +44,10 @@ final class FileEditor {
 
   /** Makes one version, then at times changes that are never published. */
   void edit() throws AshlarException {
+    if (random.nextBoolean()) {
+      forceRepeatedly();
+      return;
+    }
     // Many small changes fragment the file enough for the compactor.
     int changes = random.nextInt(5) == 0 ? 12 : 1 + random.nextInt(3);
     for (int i = 0; i < changes; i++) {
@@ -69,6 +74,55 @@ final class FileEditor {
     }
   }
 
+  /** Small synced writes that use the journal, while readers make the leader fold it. */
+  private void forceRepeatedly() throws AshlarException {
+    for (int left = 4 + random.nextInt(14); left > 0; left--) {
+      do {
+        write(offset(), 1 + random.nextInt(3_000));
+      } while (random.nextInt(3) == 0);
+      if (random.nextInt(20) == 0) {
+        change(3_000);
+      }
+      publish(() -> fs.force(handle));
+      switch (random.nextInt(16)) {
+        case 0 -> world.startLight("reader", this::readAsAnotherClient);
+        case 1 -> {
+          readAsAnotherClient();
+          Workload.pause(world, random.nextLong(1_500_000_000L));
+        }
+        case 2 -> verify();
+        case 3 -> Workload.pause(world, random.nextLong(3_000_000_000L));
+        case 4 -> punchNow();
+        default -> {}
+      }
+    }
+    if (random.nextBoolean()) {
+      change(3_000);
+    }
+  }
+
+  private void punchNow() throws AshlarException {
+    int from = random.nextInt(expected.length);
+    int to = Math.min(expected.length, from + 500);
+    Arrays.fill(expected, from, to, (byte) 0);
+    publish(() -> fs.punchHoleNow(handle, from, to - from));
+  }
+
+  private void readAsAnotherClient() {
+    long startNs = world.scheduler().nowNs();
+    try (FileReader reader = fs.reader(history.path())) {
+      ByteBuffer content = ByteBuffer.allocate(Math.toIntExact(reader.size()));
+      var _ = reader.read(0, content);
+      history.read(
+          content.array(), startNs, world.scheduler().nowNs(), "a reader beside the writer");
+    } catch (AshlarException e) {
+      world
+          .scheduler()
+          .trace()
+          .note(world.scheduler().nowNs(), "reading " + history.path() + ": " + e.getMessage());
+    }
+  }
+
   private int offset() {
     return random.nextInt(Math.min(MAX_OFFSET, expected.length + 10_000));
   }
@@ -84,10 +138,14 @@ final class FileEditor {
           Math.min(offset + length, expected.length),
           (byte) 0);
     } else {
-      byte[] bytes = Content.of(model.stamp(), length);
-      fs.write(handle, offset, ByteBuffer.wrap(bytes));
-      expect(offset, bytes);
+      write(offset, length);
     }
+  }
+
+  private void write(int offset, int length) throws AshlarException {
+    byte[] bytes = Content.of(model.stamp(), length);
+    fs.write(handle, offset, ByteBuffer.wrap(bytes));
+    expect(offset, bytes);
   }
 
   private void expect(int offset, byte[] bytes) {

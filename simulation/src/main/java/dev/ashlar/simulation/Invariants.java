@@ -2,7 +2,10 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -64,6 +67,11 @@ final class Invariants {
 
   /** The first thing that is wrong, null if nothing is. */
   @Nullable String whole(List<MasterReply.FileChunks> files) {
+    try (ReadTxn txn = cluster.newest().store().read()) {
+      if (!Journals.all(new Tables(txn)).isEmpty()) {
+        return "A journal is neither folded nor deleted";
+      }
+    }
     Map<Long, BlockStore> stores = new HashMap<>();
     for (ServerMachine s : cluster.servers()) {
       for (ServerMachine.Bay b : s.bays()) {

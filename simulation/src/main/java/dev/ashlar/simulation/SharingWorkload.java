@@ -67,9 +67,11 @@ final class SharingWorkload {
       do {
         long record = ++lastRecord;
         long end = file.append(bytes(record));
-        hesitate(world);
+        if (world.random().nextInt(4) == 0) {
+          hesitate(world);
+        }
         acknowledge(file, log, end - Long.BYTES, record, world);
-      } while (world.random().nextBoolean());
+      } while (world.random().nextInt(7) > 0);
     }
   }
 
@@ -90,7 +92,7 @@ final class SharingWorkload {
   private static void acknowledge(
       OpenFile file, Map<Long, Long> records, long offset, long record, SimWorld world)
       throws AshlarException {
-    var _ = file.sync();
+    file.force();
     String place = "offset " + offset + " of shared file " + file.inode();
     world
         .scheduler()

@@ -178,6 +178,8 @@ final class Simulation {
     if (round == plan.seed() % plan.rounds()) {
       health.drill(checks);
       becomeWhole(replace);
+      new JournalDrill(cluster, scheduler, auditor, plan.seed()).run();
+      becomeWhole(replace);
     }
     cluster.loads().forEach(l -> l.rest(false));
   }

@@ -36,6 +36,7 @@ public final class OverwriteWorker extends CheckedClient {
   private static final int MAX_SIZE = 2 << 20;
   private static final int MAX_RANGE_BITS = 19;
   private static final int MAX_CLONES = 4;
+  private static final int MAX_FORCED_BYTES = 16 << 10;
   private static final int STEPS_PER_FILE = 300;
   private static final String ABSENT = "absent";
 
@@ -78,6 +79,7 @@ public final class OverwriteWorker extends CheckedClient {
         case 0, 1 -> punch(open);
         case 2, 3, 4 -> fsync(open);
         case 5 -> truncate(open);
+        case 13, 14 -> forceRepeatedly(open);
         case 6 -> cloneFile();
         case 7 -> cloneRange(open);
         case 8, 9 -> checkOwnWrites(open);
@@ -90,7 +92,7 @@ public final class OverwriteWorker extends CheckedClient {
             abort();
           }
         }
-        default -> write(open);
+        default -> write(open, MAX_SIZE);
       }
     }
   }
@@ -120,9 +122,21 @@ public final class OverwriteWorker extends CheckedClient {
             .inode();
   }
 
-  private void write(FileHandle open) throws AshlarException {
+  /** Small synced writes, which go through the journal. */
+  private void forceRepeatedly(FileHandle open) throws AshlarException {
+    for (int left = 1 + random.nextInt(16); left > 0; left--) {
+      write(open, MAX_FORCED_BYTES);
+      String state = fingerprint(written);
+      allow(name, state);
+      files.force(open);
+      allowed.put(name, new HashSet<>(Set.of(state)));
+    }
+    committed = written.clone();
+  }
+
+  private void write(FileHandle open, int maxLength) throws AshlarException {
     int offset = offset(MAX_SIZE);
-    byte[] data = new byte[length(MAX_SIZE - offset)];
+    byte[] data = new byte[length(Math.min(maxLength, MAX_SIZE - offset))];
     random.nextBytes(data);
     var _ = files.write(open, offset, ByteBuffer.wrap(data));
     overlay(data, 0, offset, data.length);
