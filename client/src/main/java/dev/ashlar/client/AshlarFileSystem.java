@@ -31,6 +31,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
@@ -51,6 +52,8 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.SecurityReply;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
@@ -81,6 +84,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final ClientConfig config;
   private final MasterClient masters;
   private final Packer packer;
+  private final RevocationFeed revocations;
   private final @Nullable Credentials credentials;
 
   private AshlarFileSystem(ClientServices services, @Nullable Credentials credentials) {
@@ -89,6 +93,12 @@ public final class AshlarFileSystem implements AutoCloseable {
     this.config = services.config();
     this.masters = services.masters();
     this.packer = new Packer(services);
+    this.revocations =
+        new RevocationFeed(
+            credentials,
+            request -> services.masters().query(request, SecurityReply.Revocations.class),
+            services.world());
+    revocations.start();
   }
 
   /**
@@ -576,6 +586,16 @@ public final class AshlarFileSystem implements AutoCloseable {
     return masters.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr();
   }
 
+  /**
+   * Fails with PERMISSION unless the credentials have the rights of {@link
+   * SecurityRequest.CheckAccess}.
+   */
+  public void checkAccess(long inode, int rights) throws AshlarException {
+    if (credentials != null && rights != 0) {
+      masters.query(new SecurityRequest.CheckAccess(inode, rights), MasterReply.Done.class);
+    }
+  }
+
   public Attr setattr(long inode, AttrChange change) throws AshlarException {
     return change(
         new Command.SetAttr(
@@ -684,6 +704,28 @@ public final class AshlarFileSystem implements AutoCloseable {
         .text();
   }
 
+  /** Revokes every certificate that was issued for a name so far. Needs admin credentials. */
+  public SecurityReply.Revocation revoke(String name) throws AshlarException {
+    return masters
+        .query(
+            new SecurityRequest.Revoke(name, services.world().wallMs()),
+            SecurityReply.Revocations.class)
+        .entries()
+        .getFirst();
+  }
+
+  /** Lists the revoked identities, and applies the list to this client's credentials at once. */
+  public List<SecurityReply.Revocation> revocations() throws AshlarException {
+    List<SecurityReply.Revocation> entries =
+        masters
+            .query(new SecurityRequest.GetRevocations(0), SecurityReply.Revocations.class)
+            .entries();
+    if (credentials != null) {
+      RevocationFeed.apply(entries, credentials);
+    }
+    return entries;
+  }
+
   ClientServices services() {
     return services;
   }
@@ -765,6 +807,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Closes the session: leases are given back, what was not committed is dropped. */
   @Override
   public void close() {
+    revocations.close();
     services.keepAlive().close();
     masters.close();
     services.blocks().close();

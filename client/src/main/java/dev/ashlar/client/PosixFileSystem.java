@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * POSIX semantics on top of an {@link AshlarFileSystem}: owners, special files, files with many
- * writers, locks and change notification. Use the underlying file system for everything else.
- * Permissions are stored, not enforced. Thread-safe.
+ * writers, locks and change notification. Use the underlying file system for everything else. The
+ * masters enforce permissions only for credentials with a uid. Thread-safe.
  *
  * <p>An interrupted call throws {@link AshlarException} and leaves the interrupt status set. An
  * expired session is replaced automatically.

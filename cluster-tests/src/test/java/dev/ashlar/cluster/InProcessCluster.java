@@ -9,13 +9,18 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.master.leader.Timing;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +36,8 @@ final class InProcessCluster implements AutoCloseable {
   private static final Duration BRIEF = Duration.ofSeconds(1);
 
   private final Path dir;
+  private CertificateAuthority ca;
+  private Credentials admin;
   private final List<MasterConfig.Peer> peers = new ArrayList<>();
   private final List<Integer> serverPorts = new ArrayList<>();
   private final Map<Integer, MasterServer> masters = new TreeMap<>();
@@ -48,6 +55,39 @@ final class InProcessCluster implements AutoCloseable {
     for (int i = 0; i < serverCount; i++) {
       serverPorts.add(Ports.free());
     }
+  }
+
+  /**
+   * Makes all later starts and connections use credentials. Each server has its own, by its name.
+   */
+  void secure() throws IOException {
+    ca = CertificateAuthority.create(dir.resolve("ca"));
+    admin = credentials("admin", IdentityRole.ADMIN);
+  }
+
+  /** Issues new credentials, in a directory of their own. */
+  Credentials issue(PeerIdentity identity) throws IOException {
+    return ca.issue(identity, Files.createTempDirectory(dir, identity.name()));
+  }
+
+  /** Loads them anew, as a restarted process does. Null unless the cluster is secure. */
+  Credentials credentials(String name, IdentityRole role) throws IOException {
+    if (ca == null) {
+      return null;
+    }
+    Path directory = dir.resolve("credentials-" + name);
+    return Files.exists(directory)
+        ? Credentials.load(directory)
+        : ca.issue(PeerIdentity.of(name, role), directory);
+  }
+
+  int leader() {
+    await("a leader", () -> masters.values().stream().anyMatch(MasterServer::leads));
+    return masters.keySet().stream().filter(i -> masters.get(i).leads()).findFirst().orElseThrow();
+  }
+
+  String serverAddress(int number) {
+    return servers.get(number).advertised();
   }
 
   /** Starts everything that is not running, and waits until all disks are up. */
@@ -87,6 +127,7 @@ final class InProcessCluster implements AutoCloseable {
             MasterConfig.of(
                     me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers)
                 .withPolicy("rs-2-1")
+                .withCredentials(credentials(me.name(), IdentityRole.MASTER))
                 .withTiming(
                     Timing.DEFAULT.withLeaseTimeout(Duration.ofSeconds(6)).withReportPeriod(BRIEF)),
             (why, _) -> fatal.add(why));
@@ -111,7 +152,8 @@ final class InProcessCluster implements AutoCloseable {
                         BRIEF,
                         Duration.ofMinutes(2),
                         Duration.ofDays(14),
-                        64L << 20))));
+                        64L << 20)),
+            credentials(name, IdentityRole.CHUNK_SERVER)));
   }
 
   Path masterDir(int number) {
@@ -130,7 +172,7 @@ final class InProcessCluster implements AutoCloseable {
     List.copyOf(masters.keySet()).forEach(this::stopMaster);
   }
 
-  private List<String> addresses() {
+  List<String> addresses() {
     return peers.stream().map(MasterConfig.Peer::clientAddress).toList();
   }
 
@@ -140,7 +182,11 @@ final class InProcessCluster implements AutoCloseable {
   }
 
   AshlarFileSystem connect() throws AshlarException {
-    return AshlarFileSystem.connect(ClientConfig.of(address()));
+    return connect(admin);
+  }
+
+  AshlarFileSystem connect(Credentials credentials) throws AshlarException {
+    return AshlarFileSystem.connect(ClientConfig.of(address()), credentials);
   }
 
   /** Runs the command line against this cluster. */

@@ -11,6 +11,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -135,7 +136,7 @@ final class MountCommand implements CliCommand {
     }
   }
 
-  private static Set<MountOptions.Flag> flags(Invocation in) throws UsageException {
+  private static Set<MountOptions.Flag> flags(Invocation in) throws UsageException, IOException {
     Set<MountOptions.Flag> flags = EnumSet.of(MountOptions.Flag.NOSUID, MountOptions.Flag.NODEV);
     for (String word : in.text("options", "rw").split(",", -1)) {
       MountOptions.Flag flag =
@@ -149,7 +150,8 @@ final class MountCommand implements CliCommand {
         flags.remove(flag);
       }
     }
-    if (in.has("read-only")) {
+    Credentials credentials = CredentialsOption.load(in);
+    if (in.has("read-only") || (credentials != null && credentials.identity().readOnly())) {
       flags.add(MountOptions.Flag.RO);
     }
     return flags;

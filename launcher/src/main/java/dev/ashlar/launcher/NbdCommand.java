@@ -110,8 +110,14 @@ final class NbdCommand implements CliCommand {
       String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
+      Credentials credentials = fs.credentials();
+      if (credentials != null) {
+        var _ = fs.revocations(); // before the first client can connect
+      }
+      boolean readOnly =
+          in.has("read-only") || (credentials != null && credentials.identity().readOnly());
       Logs.toStandardError();
-      VolumeExports exports = new VolumeExports(volumes, in.has("read-only"), memory);
+      VolumeExports exports = new VolumeExports(volumes, readOnly, memory);
       Credentials tls = in.has("no-tls") ? null : fs.credentials();
       NbdServer server = listen(address, where, exports, tls);
       String scheme = tls == null ? "nbd" : "nbds";

@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -29,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 final class SecurityCommand implements CliCommand {
   private static final int MAX_DAYS = 36_500;
-  private static final String ACTIONS = "init, issue, renew or show";
+  private static final String ACTIONS = "init, issue, renew, show, revoke or revoked";
 
   @Override
   public String name() {
@@ -55,6 +56,8 @@ final class SecurityCommand implements CliCommand {
                              write a key and a certificate to DIR, for use with --credentials
       renew CA DIR...        replace key and certificate; running processes reload them
       show [DIR]             describe credentials or a CA; exit code 1 if expired
+      revoke NAME            disconnect and refuse all certificates issued for NAME so far
+      revoked                list the revoked names
 
     Keep the CA private: no server needs it. A client without --uid is a trusted host that may act
     as any user. See docs/SECURITY.md.
@@ -105,6 +108,8 @@ final class SecurityCommand implements CliCommand {
       case "issue" -> issue(in);
       case "renew" -> renew(in);
       case "show" -> show(in);
+      case "revoke" -> revoke(in);
+      case "revoked" -> listRevoked(in);
       default -> throw new UsageException("Unknown action '" + action + "': use " + ACTIONS);
     }
     return ExitCode.GOOD;
@@ -215,6 +220,34 @@ final class SecurityCommand implements CliCommand {
     field(in, "Issued", identity.issued());
     field(in, "Expires", identity.expires());
     credentials.checkValidity();
+  }
+
+  private static void revoke(Invocation in) throws UsageException, IOException {
+    allowOnly(in);
+    String name = in.operands(2, 2, "revoke NAME").getLast();
+    try {
+      PeerIdentity.checkName(name);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(String.valueOf(e.getMessage()), e);
+    }
+    try (Connection connection = Connection.open(in)) {
+      Instant until = Instant.ofEpochMilli(connection.fs().revoke(name).issuedUntilMs());
+      print(in, "Revoked all certificates issued for '" + name + "' until " + until + ".");
+      print(in, "Credentials that are issued or renewed for this name later will be valid.");
+    }
+  }
+
+  private static void listRevoked(Invocation in) throws UsageException, IOException {
+    allowOnly(in);
+    var _ = in.operands(1, 1, "revoked");
+    try (Connection connection = Connection.open(in)) {
+      for (SecurityReply.Revocation entry : connection.fs().revocations()) {
+        print(
+            in,
+            "%-24s issued until %s"
+                .formatted(entry.name(), Instant.ofEpochMilli(entry.issuedUntilMs())));
+      }
+    }
   }
 
   /** An ignored limit would grant more than the user intended. */

@@ -27,7 +27,7 @@ final class ErrorNumbers {
       case INVALID -> Errno.EINVAL;
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
-      case PERMISSION -> Errno.EPERM;
+      case PERMISSION -> Errno.EACCES;
       case NO_SPACE -> Errno.ENOSPC;
       case CONFLICT -> Errno.EBUSY;
       case NO_ATTRIBUTE -> Errno.ENODATA;

@@ -283,7 +283,7 @@ class SecureRpcTest {
   }
 
   private static void revoke(Credentials at, String name) {
-    at.peers().setRevoked(peer -> peer.name().equals(name));
+    at.peers().revoke(Map.of(name, Long.MAX_VALUE));
   }
 
   @Test

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -52,6 +53,7 @@ public final class ChunkServer implements AutoCloseable {
   private final Set<Long> joining = ConcurrentHashMap.newKeySet();
   private final Set<ChunkHandler.DiskBlock> suspects = ConcurrentHashMap.newKeySet();
   private final TokenGate gate;
+  private final RevocationFeed revocations;
   private final Outbox outbox = new Outbox(this::nudge);
   private final InetSocketAddress address;
   private final Disks disks;
@@ -155,6 +157,8 @@ public final class ChunkServer implements AutoCloseable {
       MasterLink l = new MasterLink(world, config, masters, outbox, this::heartbeat, this::obey);
       reporter = new BlockReporter(config.name(), l, tasks, world, config.reportBlocks());
       own(l);
+      revocations = new RevocationFeed(outside.credentials(), l::call, world);
+      own(revocations);
       parts.add(() -> {
         work.stop();
         return tasks.stop();
@@ -165,6 +169,7 @@ public final class ChunkServer implements AutoCloseable {
       handler = requests;
       link = l;
       l.start();
+      revocations.start();
       started = true;
       LOG.info(
           "Chunk server {} serves {} disks at {}; {} blank paths wait for the leader",
@@ -334,7 +339,9 @@ public final class ChunkServer implements AutoCloseable {
         d.stamp(orders.stamp());
       }
     }
-    gate.keys(orders.keys());
+    if (revocations.ensureLoaded()) { // until then, no token is accepted
+      gate.keys(orders.keys());
+    }
     gate.clock(orders.clockMs());
     prober.start(orders.probes());
     orders.tasks().forEach(tasks::accept);

@@ -2,6 +2,7 @@ package dev.ashlar.client.nio;
 
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,6 +32,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -220,6 +222,19 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
         && (attr.mode() & 0111) == 0) {
       throw new AccessDeniedException(path.toString());
     }
+    int rights =
+        Stream.of(modes)
+            .distinct()
+            .mapToInt(mode ->
+                switch (mode) {
+                  case READ -> SecurityRequest.CheckAccess.READ;
+                  case WRITE -> SecurityRequest.CheckAccess.WRITE;
+                  case EXECUTE -> SecurityRequest.CheckAccess.EXECUTE;
+                })
+            .sum();
+    Errors.run(
+        path,
+        () -> ClusterPath.from(path).getFileSystem().client().checkAccess(attr.inode(), rights));
   }
 
   @Override

@@ -145,7 +145,7 @@ final class Front implements RpcHandler {
               node,
               leader,
               () ->
-                  new RevocationService(node.metadata(), config.credentials())
+                  new SecurityService(node.metadata(), config.credentials())
                       .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
       case MasterRequest.Administer a when LifecycleService.handles(a) ->

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -40,6 +41,7 @@ public final class MasterServer implements AutoCloseable {
   private final Introductions introductions;
   private final MasterClient others;
   private final Pools pools;
+  private final RevocationFeed revocations;
   private final Front front;
   private final RpcClient toServers;
   private final RpcServer rpc;
@@ -70,6 +72,7 @@ public final class MasterServer implements AutoCloseable {
     this.config = config;
     this.fatal = fatal;
     introductions = new Introductions(identity, restoredFrom);
+    revocations = LocalRevocations.load(config, () -> node);
     pools = Pools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name(), config.credentials());
     front = new Front(config, pools, introductions, () -> node);
@@ -91,6 +94,7 @@ public final class MasterServer implements AutoCloseable {
         pools.close();
       }
     }
+    revocations.start();
     starter =
         Thread.ofPlatform().name(config.name() + "-start").daemon().start(() -> begin(identity));
   }
@@ -232,6 +236,7 @@ public final class MasterServer implements AutoCloseable {
       return;
     }
     closed = true;
+    revocations.close();
     rpc.close();
     starter.interrupt();
     try {

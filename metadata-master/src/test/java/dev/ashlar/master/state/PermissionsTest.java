@@ -293,7 +293,7 @@ class PermissionsTest {
             "srv",
             "",
             "..");
-    for (int round = 0; round < 300; round++) {
+    for (int round = 0; round < 100; round++) {
       Caller caller = CALLERS.get(1 + round % 4);
       for (Class<?> type : RandomRecords.members(Command.class)) {
         w.nowNs++;

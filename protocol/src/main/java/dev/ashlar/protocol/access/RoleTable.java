@@ -49,6 +49,7 @@ public final class RoleTable {
         MasterRequest.ListXattrs.class,
         MasterRequest.StatFs.class,
         MasterRequest.GetHealth.class,
+        SecurityRequest.CheckAccess.class,
         ExtentRequest.OpenExtents.class,
         ExtentRequest.GetExtents.class,
         ExtentRequest.Renew.class,
@@ -162,6 +163,9 @@ public final class RoleTable {
       case PosixCommand.SetLocks m
           when m.ranges().stream().noneMatch(PosixCommand.LockRange::exclusive) ->
           Privilege.READ_FILES;
+      case SecurityRequest.CheckAccess m
+          when (m.rights() & SecurityRequest.CheckAccess.WRITE) != 0 ->
+          Privilege.WRITE_FILES;
       default -> REQUIRED.getOrDefault(operation.getClass(), Privilege.NONE);
     };
   }

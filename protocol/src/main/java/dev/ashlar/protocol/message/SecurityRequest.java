@@ -1,6 +1,6 @@
 package dev.ashlar.protocol.message;
 
-/** Requests about revoked identities. Both are answered by {@link SecurityReply.Revocations}. */
+/** Requests about identities. Revocations are answered by {@link SecurityReply.Revocations}. */
 public sealed interface SecurityRequest extends MasterRequest.Security {
   /**
    * Revokes the certificates that were issued for a name so far. The reply lists only this name.
@@ -17,4 +17,15 @@ public sealed interface SecurityRequest extends MasterRequest.Security {
    */
   @Tag(2001)
   record GetRevocations(long knownDigest) implements SecurityRequest {}
+
+  /**
+   * Fails with PERMISSION unless the sender has these rights, a sum of 4 (read), 2 (write) and 1
+   * (execute). Answered by Done.
+   */
+  @Tag(2002)
+  record CheckAccess(long inode, int rights) implements SecurityRequest {
+    public static final int READ = 4;
+    public static final int WRITE = 2;
+    public static final int EXECUTE = 1;
+  }
 }

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +19,6 @@ public final class AuthenticatedPeers {
   private final InstantSource clock;
   private final Map<String, Long> revocations = new ConcurrentHashMap<>();
   private final Set<Watch> watches = ConcurrentHashMap.newKeySet();
-  private volatile Predicate<PeerIdentity> revoked = _ -> false;
 
   AuthenticatedPeers(InstantSource clock) {
     this.clock = clock;
@@ -45,15 +43,6 @@ public final class AuthenticatedPeers {
   }
 
   /**
-   * Replaces the revocation test and applies it to the open connections. It is also evaluated after
-   * each handshake and every second, on any thread, and must not block.
-   */
-  public void setRevoked(Predicate<PeerIdentity> test) {
-    revoked = test;
-    recheck();
-  }
-
-  /**
    * Adds revocations, by name and latest issue time in ms, and applies them to open connections.
    */
   public void revoke(Map<String, Long> issuedUntilMs) {
@@ -63,8 +52,7 @@ public final class AuthenticatedPeers {
 
   public boolean isRevoked(PeerIdentity peer) {
     Long issuedUntilMs = revocations.get(peer.name());
-    return revoked.test(peer)
-        || (issuedUntilMs != null && peer.issued().toEpochMilli() <= issuedUntilMs);
+    return issuedUntilMs != null && peer.issued().toEpochMilli() <= issuedUntilMs;
   }
 
   /**

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
@@ -31,7 +32,7 @@ class RoleTableTest {
           Resolve Lookup GetAttr ReadDir ReadLink GetXattr ListXattrs StatFs GetHealth OpenExtents
           GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
-          OpenClientLease CloseClientLease DropHolds HoldFile SetLocks
+          OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
           """;
   private static final String WRITE =
       """
@@ -121,6 +122,7 @@ class RoleTableTest {
     List<Message> samples = new ArrayList<>();
     RandomRecords.members(Message.class)
         .forEach(type -> samples.add((Message) random.record(type)));
+    samples.add(new SecurityRequest.CheckAccess(1, SecurityRequest.CheckAccess.READ));
     for (int i = 0; i < 30; i++) { // the privilege of some commands depends on their fields
       RandomRecords.members(Command.class)
           .forEach(type ->

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.SecurityRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -45,6 +46,10 @@ public final class QueryGuard {
       case MasterRequest.Lookup m -> new MasterReply.AttrReply(lookup(m));
       case MasterRequest.GetAttr m -> new MasterReply.AttrReply(attr(m.inode()));
       case MasterRequest.ReadDir m -> readDir(m);
+      case SecurityRequest.CheckAccess m -> {
+        permissions.require(m.inode(), m.rights());
+        yield new MasterReply.Done();
+      }
       case MasterRequest.ReadLink m ->
           new MasterReply.Text(queries.readLink(attr(m.inode()).inode()));
       case MasterRequest.GetXattr m -> new MasterReply.Bytes(xattr(m));

@@ -2,10 +2,13 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
@@ -15,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers {@link SecurityRequest}s on the leader. */
-record RevocationService(Metadata metadata, @Nullable Credentials credentials) {
+record SecurityService(Metadata metadata, @Nullable Credentials credentials) {
   /** A revocation cannot be undone, so a caller's wrong clock must not block a name for long. */
   private static final long MAX_CLOCK_LEAD_MS = TimeUnit.HOURS.toMillis(1);
 
@@ -24,6 +27,10 @@ record RevocationService(Metadata metadata, @Nullable Credentials credentials) {
       case SecurityRequest.GetRevocations m ->
           metadata.read(txn -> RevocationTable.list(new Tables(txn), m.knownDigest()));
       case SecurityRequest.Revoke m -> revoke(m, peer);
+      case SecurityRequest.CheckAccess m ->
+          peer == null
+              ? new MasterReply.Done()
+              : metadata.read(txn -> new QueryGuard(txn, Caller.of(peer)).answer(m));
     };
   }
 
