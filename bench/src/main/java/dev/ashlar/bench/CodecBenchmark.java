@@ -116,6 +116,8 @@ public class CodecBenchmark {
     Arrays.fill(lostMost, m, k + m, true);
     most = IntStream.range(0, m).toArray();
     erasure.encode(data, parity, cell);
+    erasure.reconstruct(shards, lostOne, one, cell);
+    erasure.reconstruct(shards, lostMost, most, cell);
     awaitWarm();
   }
 

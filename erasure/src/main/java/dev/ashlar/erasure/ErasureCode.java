@@ -27,9 +27,10 @@ import org.jspecify.annotations.Nullable;
  * IllegalStateException} for closed memory, {@link WrongThreadException} for memory confined to
  * another thread.
  *
- * <p><b>Speed.</b> Work starts on a scalar kernel and moves to the vector kernel once a background
- * thread has seen that one compiled, correct and fast: after {@link #warmUp}, or after some GiB
- * have been coded. The system property {@value Kernels#PROPERTY} forces one kernel.
+ * <p><b>Speed.</b> Work starts on plain loops that C2 vectorizes. With {@code
+ * --add-modules=jdk.incubator.vector}, encoding and each loss pattern move to faster code once a
+ * background thread has compiled and checked it: after {@link #warmUp}, or after 2 GiB of input.
+ * The system property {@value Kernels#PROPERTY} forces one kernel.
  */
 public final class ErasureCode {
   /** Most shards of one code, data and parity together. */
@@ -37,18 +38,15 @@ public final class ErasureCode {
 
   private final String name;
   private final Matrix generator;
-  private final Kernel preferred;
-  private final Kernel fallback;
-  private final SlowWork slowWork = new SlowWork();
+  private final Kernel kernel;
   private final PlanCache plans = new PlanCache();
   private final Plan fullEncode;
   private final AtomicReference<@Nullable SolvedLoss> lastLoss = new AtomicReference<>();
 
-  ErasureCode(String name, Matrix generator, Kernel preferred, Kernel fallback) {
+  ErasureCode(String name, Matrix generator, Kernel kernel) {
     this.name = name;
     this.generator = generator;
-    this.preferred = preferred;
-    this.fallback = fallback;
+    this.kernel = kernel;
     BitSet data = new BitSet();
     data.set(0, dataShards());
     BitSet parity = new BitSet();
@@ -63,36 +61,35 @@ public final class ErasureCode {
    * @param m parity shards, at least 0; k + m at most {@value #MAX_SHARDS}
    */
   public static ErasureCode reedSolomon(int k, int m) {
-    return reedSolomon(k, m, Kernels.preferred(), Kernels.scalar());
+    return reedSolomon(k, m, Kernels.preferred());
   }
 
-  static ErasureCode reedSolomon(int k, int m, Kernel preferred, Kernel fallback) {
+  static ErasureCode reedSolomon(int k, int m, Kernel kernel) {
     checkSize("A Reed-Solomon code", k, m);
-    return new ErasureCode("rs-" + k + "-" + m, Matrix.reedSolomon(k, m), preferred, fallback);
+    return new ErasureCode("rs-" + k + "-" + m, Matrix.reedSolomon(k, m), kernel);
   }
 
   /** {@code k} data shards and one parity shard, their exclusive or. */
   public static ErasureCode xor(int k) {
-    return xor(k, Kernels.preferred(), Kernels.scalar());
+    return xor(k, Kernels.preferred());
   }
 
-  static ErasureCode xor(int k, Kernel preferred, Kernel fallback) {
+  static ErasureCode xor(int k, Kernel kernel) {
     checkSize("An xor code", k, 1);
-    return new ErasureCode("xor-" + k + "-1", Matrix.xor(k), preferred, fallback);
+    return new ErasureCode("xor-" + k + "-1", Matrix.xor(k), kernel);
   }
 
   /** One data shard and {@code copies - 1} parity shards, each a copy of it. */
   public static ErasureCode mirror(int copies) {
-    return mirror(copies, Kernels.preferred(), Kernels.scalar());
+    return mirror(copies, Kernels.preferred());
   }
 
-  static ErasureCode mirror(int copies, Kernel preferred, Kernel fallback) {
+  static ErasureCode mirror(int copies, Kernel kernel) {
     if (copies < 1 || copies > MAX_SHARDS) {
       throw new IllegalArgumentException(
           "A mirror needs 1 to " + MAX_SHARDS + " copies, but " + copies + " were asked for");
     }
-    return new ErasureCode(
-        "mirror-" + copies, Matrix.of(copies, 1, (r, c) -> 1), preferred, fallback);
+    return new ErasureCode("mirror-" + copies, Matrix.of(copies, 1, (r, c) -> 1), kernel);
   }
 
   private static void checkSize(String what, int k, int m) {
@@ -124,18 +121,12 @@ public final class ErasureCode {
   }
 
   /**
-   * Starts to compile the vector kernel for encoding and for every number of lost shards, on a
-   * background thread; returns at once. Servers call it at start, short-lived programs do not.
+   * Starts to compile the vector kernel for encoding and for the loss patterns seen so far, on a
+   * background thread; returns at once.
    */
   public void warmUp() {
+    plans.all().forEach(Plan::warm);
     fullEncode.warm();
-    for (int lost = 1; lost <= parityShards(); lost++) {
-      BitSet sources = new BitSet();
-      sources.set(lost, lost + dataShards());
-      BitSet targets = new BitSet();
-      targets.set(0, lost);
-      plan(new Pattern(sources, new BitSet(), targets, false)).warm();
-    }
   }
 
   /** True once whole stripes are encoded by the kernel that is preferred on this machine. */
@@ -296,7 +287,7 @@ public final class ErasureCode {
   }
 
   private Plan solve(Pattern pattern) {
-    return Plan.solve(generator, pattern, preferred, fallback, slowWork);
+    return Plan.solve(generator, pattern, kernel);
   }
 
   /** The name of the code as in policies, for example {@code rs-6-3}. */
@@ -315,8 +306,7 @@ public final class ErasureCode {
       BitSet targets = new BitSet();
       targets.set(2);
       Pattern pattern = new Pattern(sources, new BitSet(), targets, false);
-      return Plan.solve(
-          Matrix.xor(2), pattern, Kernels.preferred(), Kernels.scalar(), new SlowWork());
+      return Plan.solve(Matrix.xor(2), pattern, Kernels.preferred());
     }
   }
 }

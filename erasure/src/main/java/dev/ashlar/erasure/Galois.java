@@ -5,7 +5,7 @@ package dev.ashlar.erasure;
  * Elements are ints 0..255.
  */
 final class Galois {
-  private static final int POLYNOMIAL = 0x11D;
+  static final int POLYNOMIAL = 0x11D;
 
   /**
    * 2 generates the field; the powers are kept twice so that a sum of two logarithms needs no

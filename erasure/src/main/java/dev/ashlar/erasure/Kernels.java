@@ -8,6 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import jdk.incubator.vector.ByteVector;
 
 /** Which kernels this process has, and which it prefers. */
@@ -18,9 +22,8 @@ final class Kernels {
    */
   static final String PROPERTY = "ashlar.erasure.kernel";
 
-  private static final System.Logger LOG = System.getLogger(Kernels.class.getName());
   private static final String MODULE = "jdk.incubator.vector";
-  private static final Kernel SCALAR = new ScalarKernel();
+  private static final Kernel SCALAR = new ArrayKernel();
 
   private Kernels() {}
 
@@ -29,7 +32,7 @@ final class Kernels {
   }
 
   /**
-   * The kernel that codes use once it is warm.
+   * The kernel that codes use.
    *
    * @throws IllegalArgumentException if {@value #PROPERTY} names a kernel that is not there
    */
@@ -43,30 +46,43 @@ final class Kernels {
     if (name.equals(SCALAR.name())) {
       return SCALAR;
     }
-    Scheme scheme = Scheme.parse(name);
-    if (!schemes().contains(scheme)) {
-      throw new IllegalArgumentException(
-          "The erasure kernel '"
-              + name
-              + "' does not run here: it needs vectors of "
-              + scheme.bits()
-              + " bits and --add-modules="
-              + MODULE);
+    List<String> names = new ArrayList<>(List.of("auto", SCALAR.name()));
+    for (Kernel kernel : vectorKernels()) {
+      if (kernel.name().equalsIgnoreCase(name)) {
+        return kernel;
+      }
+      names.add(kernel.name());
     }
-    return new ForcedKernel(new VectorKernel(scheme, new WarmUp()));
+    throw new IllegalArgumentException(
+        "The erasure kernel '"
+            + name
+            + "' is not available: use one of "
+            + names
+            + ". Vector kernels need --add-modules="
+            + MODULE);
   }
 
-  /** The schemes whose vectors this machine has, not all of them fast. */
-  static List<Scheme> schemes() {
-    List<Scheme> schemes = new ArrayList<>();
+  /** The vector kernels for this CPU, the fastest last. */
+  static List<Kernel> vectorKernels() {
+    List<Kernel> kernels = new ArrayList<>();
     if (ModuleLayer.boot().findModule(MODULE).isPresent()) {
-      for (Scheme scheme : Scheme.values()) {
-        if (scheme.bits() <= Longest.VECTOR_BITS) {
-          schemes.add(scheme);
-        }
+      for (int bits = 128; bits <= Math.min(512, Longest.VECTOR_BITS); bits *= 2) {
+        kernels.add(new HornerKernel(bits));
+      }
+      if (Longest.VECTOR_BITS >= SixBitKernel.BITS && hasVbmi()) {
+        kernels.add(new SixBitKernel());
       }
     }
-    return schemes;
+    return kernels;
+  }
+
+  private static boolean hasVbmi() {
+    try (BufferedReader info =
+        Files.newBufferedReader(Path.of("/proc/cpuinfo"), StandardCharsets.ISO_8859_1)) {
+      return info.lines().anyMatch(line -> line.contains("avx512vbmi"));
+    } catch (IOException | UncheckedIOException e) {
+      return false;
+    }
   }
 
   /** In a class of its own, since the Vector API may not be there. */
@@ -74,48 +90,29 @@ final class Kernels {
     static final int VECTOR_BITS = ByteVector.SPECIES_PREFERRED.vectorBitSize();
   }
 
-  /** One for the process, so that all codes share what was warmed up. */
+  /** One for the process, so that all codes share a warm-up thread. */
   private static final class Automatic {
     static final Kernel KERNEL = choose();
 
     private static Kernel choose() {
-      List<Scheme> schemes = schemes();
-      if (schemes.isEmpty()) {
-        LOG.log(
-            System.Logger.Level.DEBUG,
-            "Erasure coding runs without the Vector API, at a half to a fifth of its speed: start Java with --add-modules="
-                + MODULE);
+      List<Kernel> kernels = vectorKernels();
+      if (kernels.isEmpty()) {
         return SCALAR;
       }
-      WarmUp warmUp = new WarmUp();
-      List<VectorKernel> candidates = new ArrayList<>();
-      for (Scheme scheme : List.of(Scheme.SIX_BIT, Scheme.VECTOR_128)) {
-        if (schemes.contains(scheme) && (scheme != Scheme.SIX_BIT || mayHaveVbmi())) {
-          candidates.add(new VectorKernel(scheme, warmUp));
-        }
-      }
-      return new AutoKernel(candidates);
-    }
-
-    /**
-     * False if Linux says that the processor lacks VBMI; where nothing is known the warm-up finds
-     * out by measuring.
-     */
-    private static boolean mayHaveVbmi() {
-      Path info = Path.of("/proc/cpuinfo");
-      if (!Files.isReadable(info)) {
-        return true;
-      }
-      try (BufferedReader lines = Files.newBufferedReader(info, StandardCharsets.ISO_8859_1)) {
-        return lines
-            .lines()
-            .filter(line -> line.startsWith("flags"))
-            .findFirst()
-            .orElse("")
-            .contains("avx512vbmi");
-      } catch (IOException | UncheckedIOException e) {
-        return true;
-      }
+      // A product that finds the queue full stays on the array kernel.
+      Executor background =
+          new ThreadPoolExecutor(
+              0,
+              1,
+              1,
+              TimeUnit.SECONDS,
+              new ArrayBlockingQueue<>(PlanCache.CAPACITY),
+              Thread.ofPlatform().name("erasure-warm-up").daemon().factory(),
+              new ThreadPoolExecutor.DiscardPolicy());
+      return new TieredKernel(
+          kernels.getLast(),
+          background,
+          (product, vector) -> SpeedTest.accepts(product, vector, SpeedTest.LIMIT_NANOS));
     }
   }
 }

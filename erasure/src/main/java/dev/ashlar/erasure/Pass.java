@@ -5,13 +5,19 @@ package dev.ashlar.erasure;
  * targets. Reads native memory by address.
  */
 interface Pass {
+  /** Passes work on multiples of this length. */
+  int STEP_BYTES = 128;
+
+  /** Each constant vector takes a cache line, whatever the vector length. */
+  int TABLE_BYTES = 64;
+
   /**
    * Works on {@code bytes} bytes from {@code offset} of each shard.
    *
    * @param sources addresses, of which those from {@code firstSource} are read
    * @param targets addresses, of which those from {@code firstTarget} are written
-   * @param bytes a multiple of {@link Scheme#stepBytes}
-   * @param tables address of the tables that {@link PassTables} wrote for this shape
+   * @param bytes a multiple of {@link #STEP_BYTES}
+   * @param tables address of its {@link VectorKernel#tables}
    */
   void run(
       long[] sources,

@@ -6,19 +6,21 @@ import static java.lang.constant.ConstantDescs.CD_long;
 import static java.lang.constant.ConstantDescs.CD_void;
 
 import java.lang.classfile.CodeBuilder;
+import java.lang.classfile.TypeKind;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.MethodTypeDesc;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteOrder;
 
 /**
- * The few vector operations that passes are made of, as bytecode: each method pushes one {@code
- * ByteVector}, or takes the one on top of the stack.
+ * Emits vector operations as bytecode. An int operand or result names a local variable that holds a
+ * {@code ByteVector}; methods without a result use the operand stack.
  */
 final class PassEmitter {
   private static final ClassDesc BYTES = vectorClass("ByteVector");
   private static final ClassDesc INTS = vectorClass("IntVector");
   private static final ClassDesc VECTOR = vectorClass("Vector");
+  private static final ClassDesc MASK = vectorClass("VectorMask");
   private static final ClassDesc SPECIES = vectorClass("VectorSpecies");
   private static final ClassDesc OPERATORS = vectorClass("VectorOperators");
   private static final ClassDesc BINARY = vectorClass("VectorOperators$Binary");
@@ -87,34 +89,50 @@ final class PassEmitter {
         BYTES, "intoMemorySegment", MethodTypeDesc.of(CD_void, SEGMENT, CD_long, ORDER));
   }
 
-  /** Pushes a vector of equal bytes. */
-  void broadcast(int value) {
+  /** Moves the top of the stack to a new local. */
+  int pop() {
+    int local = code.allocateLocal(TypeKind.REFERENCE);
+    code.astore(local);
+    return local;
+  }
+
+  /** A vector of equal bytes. */
+  int constant(int value) {
     code.getstatic(BYTES, species, SPECIES)
         .loadConstant(value)
         .i2b()
         .invokestatic(BYTES, "broadcast", MethodTypeDesc.of(BYTES, SPECIES, CD_byte));
+    return pop();
   }
 
-  /**
-   * Pushes the entries of the vector in {@code table} that the bytes in {@code indexes} name,
-   * modulo the vector length.
-   */
-  void lookUp(int indexes, int table) {
+  /** The entries of {@code table} at {@code indexes}, modulo the vector length. */
+  int lookUp(int indexes, int table) {
     code.aload(indexes)
         .aload(table)
         .invokevirtual(BYTES, "selectFrom", MethodTypeDesc.of(BYTES, VECTOR));
+    return pop();
   }
 
-  /** Takes a vector and the one that {@code other} pushes; pushes their exclusive or. */
-  void xor(Runnable other) {
-    code.getstatic(OPERATORS, "XOR", ASSOCIATIVE);
-    other.run();
+  int xor(int a, int b) {
+    return lanewise("XOR", a, b);
+  }
+
+  int add(int a, int b) {
+    return lanewise("ADD", a, b);
+  }
+
+  private int lanewise(String operator, int a, int b) {
+    code.aload(a).getstatic(OPERATORS, operator, ASSOCIATIVE).aload(b);
     code.invokevirtual(BYTES, "lanewise", MethodTypeDesc.of(BYTES, BINARY, VECTOR));
+    return pop();
   }
 
-  /** Takes a vector; pushes its bitwise and with the one in local {@code mask}. */
-  void and(int mask) {
-    code.aload(mask).invokevirtual(BYTES, "and", MethodTypeDesc.of(BYTES, VECTOR));
+  /** In each byte, {@code test < 0 ? value : 0}. */
+  int whereNegative(int test, int value, int zero) {
+    code.aload(zero).aload(value).aload(test).aload(zero);
+    code.invokevirtual(BYTES, "lt", MethodTypeDesc.of(MASK, VECTOR));
+    code.invokevirtual(BYTES, "blend", MethodTypeDesc.of(BYTES, VECTOR, MASK));
+    return pop();
   }
 
   /**

@@ -17,15 +17,11 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 
 /**
- * Generates the passes of a vector kernel as hidden classes, one per {@link Shape}.
+ * Generates a {@link Pass} as a hidden class: the loop, its loads and its stores. A kernel supplies
+ * the arithmetic. A column is one vector of every shard.
  *
- * <p>Generated, because C2 gives full speed only to flat code: every look-up of a pass written out,
- * all tables in registers, no helper method and no inner loop (a helper that is not inlined boxes
- * every vector, which costs a factor of 300). A hundred and more such methods, for four schemes,
- * come from this one description.
- *
- * <p>A pass is: load all tables; for each step of the loop and each vector of it, load the sources,
- * derive the indexes, and per target exclusive-or the look-ups and store.
+ * <p>C2 gives full speed only to flat code. A helper method that it does not inline boxes every
+ * vector, which is 300 times slower.
  */
 final class PassGenerator {
   private static final ClassDesc NAME = ClassDesc.of("dev.ashlar.erasure.GeneratedPass");
@@ -41,20 +37,37 @@ final class PassGenerator {
   private static final int BYTES = 7;
   private static final int TABLES = 8;
 
-  private final Scheme scheme;
+  /** Emits one iteration of the loop. */
+  interface Body {
+    void emit(PassGenerator loop, PassEmitter vector);
+  }
+
   private final Shape shape;
+  private final int vectorBytes;
+  private final int columns;
   private final CodeBuilder code;
   private final PassEmitter vector;
 
-  private PassGenerator(Scheme scheme, Shape shape, CodeBuilder code) {
-    this.scheme = scheme;
+  // Local variables of the generated method.
+  private final int[] sources;
+  private final int[] targets;
+  private final int[] tables;
+  private final int index;
+
+  private PassGenerator(Shape shape, int bits, int columns, int tableCount, CodeBuilder code) {
     this.shape = shape;
+    this.vectorBytes = bits / Byte.SIZE;
+    this.columns = columns;
     this.code = code;
-    this.vector = new PassEmitter(code, scheme.bits());
+    this.vector = new PassEmitter(code, bits);
+    this.sources = addresses(SOURCES, FIRST_SOURCE, shape.sources());
+    this.targets = addresses(TARGETS, FIRST_TARGET, shape.targets());
+    this.tables = loadTables(tableCount);
+    this.index = code.allocateLocal(TypeKind.INT);
   }
 
-  /** A new pass; the module jdk.incubator.vector must be there. */
-  static Pass generate(Scheme scheme, Shape shape) {
+  /** A new pass. Needs the module jdk.incubator.vector. */
+  static Pass generate(Shape shape, int bits, int columns, int tableCount, Body body) {
     ClassDesc pass = Pass.class.describeConstable().orElseThrow();
     byte[] bytes =
         ClassFile.of()
@@ -75,30 +88,24 @@ final class PassGenerator {
                             "run",
                             RUN,
                             ClassFile.ACC_PUBLIC,
-                            code -> new PassGenerator(scheme, shape, code).emit()));
+                            code ->
+                                new PassGenerator(shape, bits, columns, tableCount, code)
+                                    .emit(body)));
     try {
       MethodHandles.Lookup lookup = MethodHandles.lookup().defineHiddenClass(bytes, true);
       return (Pass)
           lookup.findConstructor(lookup.lookupClass(), MethodType.methodType(void.class)).invoke();
     } catch (Throwable e) {
-      throw new IllegalStateException(
-          "Cannot make the " + scheme.text() + " kernel for " + shape, e);
+      throw new IllegalStateException("Cannot generate a vector pass for " + shape, e);
     }
   }
 
-  private void emit() {
-    int[] from = addresses(SOURCES, FIRST_SOURCE, shape.sources());
-    int[] to = addresses(TARGETS, FIRST_TARGET, shape.targets());
-    int[] tables = loadTables();
-    int[] masks = scheme == Scheme.SIX_BIT ? masks(0x03, 0x0f) : masks(0x0f);
-    int index = code.allocateLocal(TypeKind.INT);
+  private void emit(Body body) {
     Label head = code.newLabel();
     Label end = code.newLabel();
     code.iconst_0().istore(index).labelBinding(head).iload(index).iload(BYTES).if_icmpge(end);
-    for (int u = 0; u < scheme.unroll(); u++) {
-      column(from, to, tables, masks, index, u * scheme.bits() / 8);
-    }
-    code.iinc(index, scheme.stepBytes()).goto_(head).labelBinding(end).return_();
+    body.emit(this, vector);
+    code.iinc(index, columns * vectorBytes).goto_(head).labelBinding(end).return_();
   }
 
   /** Locals that hold the masked addresses of the shards. */
@@ -112,97 +119,48 @@ final class PassGenerator {
     return locals;
   }
 
-  private int[] loadTables() {
+  private int[] loadTables(int count) {
     int base = code.allocateLocal(TypeKind.LONG);
-    int[] locals = new int[scheme.tables(shape.sources()) * shape.targets()];
+    int[] locals = new int[count];
     for (int i = 0; i < locals.length; i++) {
-      code.lload(TABLES).loadConstant((long) i * Scheme.TABLE_BYTES).ladd();
+      code.lload(TABLES).loadConstant((long) i * Pass.TABLE_BYTES).ladd();
       code.loadConstant(RawMemory.ADDRESS_MASK).land().lstore(base);
       vector.load(base);
-      locals[i] = storeNew();
+      locals[i] = vector.pop();
     }
     return locals;
   }
 
-  private int[] masks(int... values) {
-    int[] locals = new int[values.length];
-    for (int i = 0; i < values.length; i++) {
-      vector.broadcast(values[i]);
-      locals[i] = storeNew();
-    }
-    return locals;
+  Shape shape() {
+    return shape;
   }
 
-  private int storeNew() {
-    int local = code.allocateLocal(TypeKind.REFERENCE);
-    code.astore(local);
-    return local;
+  /** Columns per iteration. */
+  int columns() {
+    return columns;
   }
 
-  /** One vector of every shard. */
-  private void column(
-      int[] from, int[] to, int[] tables, int[] masks, int index, int displacement) {
-    int[] values = new int[from.length];
-    for (int i = 0; i < from.length; i++) {
-      vector.load(from[i], index, displacement);
-      values[i] = storeNew();
-    }
-    int[] indexes =
-        scheme == Scheme.SIX_BIT ? sixBitIndexes(values, masks) : nibbles(values, masks[0]);
-    int[] sums = new int[to.length];
-    for (int t = 0; t < to.length; t++) {
-      vector.lookUp(indexes[0], tables[t]);
-      for (int i = 1; i < indexes.length; i++) {
-        int lookUp = indexes[i];
-        int table = tables[i * to.length + t];
-        vector.xor(() -> vector.lookUp(lookUp, table));
-      }
-      if (shape.accumulate()) {
-        int target = to[t];
-        vector.xor(() -> vector.load(target, index, displacement));
-      }
-      sums[t] = storeNew();
-    }
-    for (int t = 0; t < to.length; t++) {
-      vector.store(sums[t], to[t], index, displacement);
-    }
+  /** The local that holds a table. */
+  int table(int number) {
+    return tables[number];
   }
 
-  private int[] nibbles(int[] values, int lowMask) {
-    int[] indexes = new int[2 * values.length];
-    for (int i = 0; i < values.length; i++) {
-      code.aload(values[i]);
-      vector.and(lowMask);
-      indexes[2 * i] = storeNew();
-      vector.shiftRight(values[i], 4);
-      vector.and(lowMask);
-      indexes[2 * i + 1] = storeNew();
-    }
-    return indexes;
+  /** Loads a vector of a source into a new local. */
+  int load(int source, int column) {
+    vector.load(sources[source], index, column * vectorBytes);
+    return vector.pop();
   }
 
-  /**
-   * The sources themselves, of which a look-up takes the six low bits, and the high bits of three
-   * sources each. Higher garbage falls to the modulo of the look-up.
-   */
-  private int[] sixBitIndexes(int[] values, int[] masks) {
-    int[] indexes = new int[scheme.tables(values.length)];
-    System.arraycopy(values, 0, indexes, 0, values.length);
-    for (int q = values.length; q < indexes.length; q++) {
-      int first = 3 * (q - values.length);
-      highBits(values, first, Math.min(3, values.length - first), masks);
-      indexes[q] = storeNew();
+  /** Adds the target's previous content to a local if the pass accumulates. */
+  int accumulated(int sum, int target, int column) {
+    if (!shape.accumulate()) {
+      return sum;
     }
-    return indexes;
+    vector.load(targets[target], index, column * vectorBytes);
+    return vector.xor(sum, vector.pop());
   }
 
-  /**
-   * Pushes the two high bits of {@code count} sources side by side, those of {@code first} lowest.
-   */
-  private void highBits(int[] values, int first, int count, int[] masks) {
-    vector.shiftRight(values[first + count - 1], 8 - 2 * count);
-    if (count > 1) {
-      vector.blend(() -> highBits(values, first, count - 1, masks), masks[count - 2]);
-    }
+  void store(int value, int target, int column) {
+    vector.store(value, targets[target], index, column * vectorBytes);
   }
 }

@@ -6,61 +6,37 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * How to make the targets of one {@link Pattern} from its sources: the solved equations, and the
- * transform of the best kernel that is ready. Thread-safe.
- *
- * <p>Threads may race to compile a transform; each result is equal and the last one stays.
+ * transform that computes them. Thread-safe.
  */
 final class Plan {
-  /**
-   * Bytes read on the slow path before a warm-up is asked for. A warm-up takes about two seconds of
-   * processor time, what the scalar kernel needs for some 10 GB; who has written most of that is
-   * likely to write more, and a process that copies a file or two never pays.
-   */
-  static final long WARM_AFTER_BYTES = 8L << 30;
-
-  private final Kernel preferred;
-  private final Kernel fallback;
   private final int[] sources;
   private final int[] targets;
-  private final @Nullable Product product;
-  private final SlowWork slowWork;
-  private volatile @Nullable Transform fast;
-  private volatile @Nullable Transform slow;
 
-  private Plan(
-      Kernel preferred,
-      Kernel fallback,
-      SlowWork slowWork,
-      int[] sources,
-      int[] targets,
-      @Nullable Product product) {
-    this.slowWork = slowWork;
-    this.preferred = preferred;
-    this.fallback = fallback;
+  /** Null if there are no sources or no targets. */
+  private final @Nullable Transform transform;
+
+  private Plan(int[] sources, int[] targets, @Nullable Transform transform) {
     this.sources = sources;
     this.targets = targets;
-    this.product = product;
+    this.transform = transform;
   }
 
   /**
    * Solves the equations of {@code pattern}.
    *
    * @param generator k + m rows that make each shard from the data shards
-   * @param fallback used until {@code preferred} is ready
-   * @param slowWork of all plans of the code
    */
-  static Plan solve(
-      Matrix generator, Pattern pattern, Kernel preferred, Kernel fallback, SlowWork slowWork) {
+  static Plan solve(Matrix generator, Pattern pattern, Kernel kernel) {
     int[] known = pattern.known();
     int[] sources = pattern.sources().stream().toArray();
     int[] targets = pattern.targets().stream().toArray();
-    Product product = null;
+    Transform transform = null;
     if (sources.length > 0 && targets.length > 0) {
       Matrix fromKnown = generator.rows(targets).times(generator.rows(known).inverse());
       int[] columns = Arrays.stream(sources).map(s -> Arrays.binarySearch(known, s)).toArray();
-      product = new Product(fromKnown.columns(columns), pattern.accumulate());
+      transform = kernel.compile(new Product(fromKnown.columns(columns), pattern.accumulate()));
     }
-    return new Plan(preferred, fallback, slowWork, sources, targets, product);
+    return new Plan(sources, targets, transform);
   }
 
   /** Indexes of the shards that are read, ascending, in the order {@link #run} takes them. */
@@ -75,14 +51,14 @@ final class Plan {
 
   /** Asks for the preferred kernel to be made ready for this plan; returns at once. */
   void warm() {
-    if (product != null && fast == null) {
-      preferred.warm(product);
+    if (transform != null) {
+      transform.warm();
     }
   }
 
   /** True once the preferred kernel does the work. */
   boolean isFast() {
-    return product == null || fast != null || preferred.ready(product);
+    return transform == null || transform.isWarm();
   }
 
   /** Runs over the shards of a stripe, given by index. */
@@ -111,8 +87,8 @@ final class Plan {
     if (length == 0) {
       return;
     }
-    if (product != null) {
-      transform(product, length).apply(from, to, length);
+    if (transform != null) {
+      transform.apply(from, to, length);
       return;
     }
     for (MemorySegment target : to) {
@@ -129,27 +105,5 @@ final class Plan {
       }
       picked[i] = shard;
     }
-  }
-
-  private Transform transform(Product product, long length) {
-    Transform ready = fast;
-    if (ready != null) {
-      return ready;
-    }
-    if (preferred.ready(product)) {
-      ready = preferred.compile(product);
-      fast = ready;
-      slow = null;
-      return ready;
-    }
-    if (slowWork.add(targets.length, length * sources.length) >= WARM_AFTER_BYTES) {
-      preferred.warm(product);
-    }
-    ready = slow;
-    if (ready == null) {
-      ready = fallback.compile(product);
-      slow = ready;
-    }
-    return ready;
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.erasure;
 
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
@@ -49,10 +50,10 @@ final class PlanCache {
     }
   }
 
-  int size() {
+  List<Plan> all() {
     lock.lock();
     try {
-      return plans.size();
+      return List.copyOf(plans.values());
     } finally {
       lock.unlock();
     }

@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.concurrent.ArrayBlockingQueue;
 
 /**
- * Heap scratch memory of the scalar kernel, in numbered rows. Plain arrays run well in every
+ * Heap scratch memory of {@link ArrayKernel}, in numbered rows. Plain arrays run well in every
  * compiler, which segments do not; and each row is an array of its own, else C2 would fear that
  * they overlap. Owned by one call at a time, from {@link #take} to {@link #close}.
  */
@@ -13,13 +13,16 @@ final class Rows implements AutoCloseable {
   /** Bytes of each shard worked on at a time. */
   static final int BYTES = 4096;
 
+  /** With the array header, one cache line: consecutive rows then have the same alignment. */
+  private static final int PADDING = 48;
+
   /** The row of zeros, which nobody writes. */
   static final int ZEROS = 0;
 
   private static final ArrayBlockingQueue<Rows> IDLE =
       new ArrayBlockingQueue<>(2 * Runtime.getRuntime().availableProcessors());
 
-  private long[][] words = {};
+  private int[][] words = {};
   private MemorySegment[] memory = {};
 
   private Rows() {}
@@ -35,13 +38,13 @@ final class Rows implements AutoCloseable {
   }
 
   private void grow(int count) {
-    words = new long[count][BYTES / Long.BYTES];
+    words = new int[count][(BYTES + PADDING) / Integer.BYTES];
     memory = new MemorySegment[count];
     Arrays.setAll(memory, row -> MemorySegment.ofArray(words[row]));
   }
 
-  long[] words(int row) {
-    return words[row];
+  int[][] words() {
+    return words;
   }
 
   void load(int row, MemorySegment from, long offset, int bytes) {

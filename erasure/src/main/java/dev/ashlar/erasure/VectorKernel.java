@@ -1,111 +1,56 @@
 package dev.ashlar.erasure;
 
-import java.util.concurrent.ConcurrentHashMap;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
 
-/**
- * The Vector API kernel of one {@link Scheme}. Its passes are generated when first needed and
- * shared by all codes.
- */
-final class VectorKernel implements Kernel {
-  private static final System.Logger LOG = System.getLogger(VectorKernel.class.getName());
+/** A Vector API kernel. It cuts a product into passes that are small enough for C2. */
+abstract class VectorKernel implements Kernel {
+  private static final int MAX_TARGETS = 4;
 
-  /**
-   * Warmed first: while it is, the innards of the Vector API are compiled too, at a small part of
-   * what larger passes would take for it.
-   */
-  private static final Shape PRIMER = new Shape(1, 1, false);
+  /** The most sources of a pass with this many targets. */
+  abstract int maxSources(int targets);
 
-  private final Scheme scheme;
-  private final WarmUp warmUp;
-  private final ConcurrentHashMap<Shape, WarmPass> passes = new ConcurrentHashMap<>();
-  private volatile boolean rejected;
+  abstract Pass pass(Product part);
 
-  VectorKernel(Scheme scheme, WarmUp warmUp) {
-    this.scheme = scheme;
-    this.warmUp = warmUp;
-  }
+  /** The constant vectors of the pass, each {@link Pass#TABLE_BYTES} long. */
+  abstract byte[] tables(Product part);
 
   @Override
-  public String name() {
-    return scheme.text();
-  }
-
-  @Override
-  public boolean ready(Product product) {
+  public final Transform compile(Product product) {
     if (product.isCopy()) {
-      return true;
+      return new CopyTransform();
     }
-    if (passes.isEmpty()) {
-      return false;
-    }
-    for (PassStep step : PassStep.cut(scheme, product)) {
-      WarmPass pass = passes.get(step.shape());
-      if (pass == null || !pass.isReady()) {
-        return false;
+    List<VectorTransform.Step> steps = new ArrayList<>();
+    int target = 0;
+    for (int groups = Math.ceilDiv(product.targets(), MAX_TARGETS); groups > 0; groups--) {
+      int targets = Math.ceilDiv(product.targets() - target, groups);
+      Matrix rows = product.coefficients().rows(range(target, target + targets));
+      for (int source = 0; source < product.sources(); source += maxSources(targets)) {
+        int end = Math.min(product.sources(), source + maxSources(targets));
+        Product part =
+            new Product(rows.columns(range(source, end)), product.accumulate() || source > 0);
+        steps.add(new VectorTransform.Step(pass(part), source, target, offHeap(tables(part))));
       }
+      target += targets;
     }
-    return true;
+    return new VectorTransform(steps, product.accumulate());
+  }
+
+  private static int[] range(int from, int to) {
+    return IntStream.range(from, to).toArray();
+  }
+
+  private static MemorySegment offHeap(byte[] tables) {
+    return Arena.ofAuto()
+        .allocate(tables.length, Pass.TABLE_BYTES)
+        .copyFrom(MemorySegment.ofArray(tables));
   }
 
   @Override
-  public void warm(Product product) {
-    if (rejected || product.isCopy()) {
-      return;
-    }
-    request(PRIMER);
-    for (PassStep step : PassStep.cut(scheme, product)) {
-      request(step.shape());
-    }
-  }
-
-  private void request(Shape shape) {
-    WarmPass pass = pass(shape);
-    if (pass.request()) {
-      warmUp.submit(() -> warm(pass));
-    }
-  }
-
-  private void warm(WarmPass pass) {
-    if (rejected) {
-      return;
-    }
-    try {
-      if (!pass.warm(scheme)) {
-        reject();
-      }
-    } catch (RuntimeException | LinkageError e) {
-      reject();
-      LOG.log(
-          System.Logger.Level.WARNING, "The erasure kernel " + name() + " cannot be used here", e);
-    }
-  }
-
-  /** Gives this kernel up for the life of the process. */
-  void reject() {
-    rejected = true;
-  }
-
-  /**
-   * True once a pass did not become fast: this machine or this JVM is not made for the scheme.
-   * Final.
-   */
-  boolean isRejected() {
-    return rejected;
-  }
-
-  @Override
-  public Transform compile(Product product) {
-    return product.isCopy()
-        ? new CopyTransform()
-        : new VectorTransform(scheme, product, shape -> pass(shape).pass(scheme));
-  }
-
-  private WarmPass pass(Shape shape) {
-    return passes.computeIfAbsent(shape, WarmPass::new);
-  }
-
-  @Override
-  public String toString() {
+  public final String toString() {
     return name();
   }
 }

@@ -5,7 +5,6 @@ import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,13 +17,11 @@ import org.jspecify.annotations.Nullable;
 final class VectorTransform implements Transform {
   private static final int BLOCK_BYTES = 4096;
 
-  private final Scheme scheme;
-  private final boolean accumulate;
-  private final PassStep[] steps;
-  private final Pass[] passes;
+  /** A pass with its place in the product. The tables live as long as they are reachable. */
+  record Step(Pass pass, int firstSource, int firstTarget, MemorySegment tables) {}
 
-  /** Lives as long as this transform is reachable. */
-  private final MemorySegment tables;
+  private final boolean accumulate;
+  private final Step[] steps;
 
   /** Kept between calls, so that they make no garbage; a second thread makes its own. */
   private final AtomicReference<@Nullable Places> idle = new AtomicReference<>();
@@ -32,25 +29,14 @@ final class VectorTransform implements Transform {
   /** Addresses of shards. */
   private record Places(long[] sources, long[] targets) {}
 
-  VectorTransform(Scheme scheme, Product product, Function<Shape, Pass> passes) {
-    this.scheme = scheme;
-    this.accumulate = product.accumulate();
-    List<PassStep> cut = PassStep.cut(scheme, product);
-    PassStep last = cut.getLast();
-    this.steps = cut.toArray(PassStep[]::new);
-    this.passes = cut.stream().map(step -> passes.apply(step.shape())).toArray(Pass[]::new);
-    this.tables =
-        Arena.ofAuto().allocate(last.tableOffset() + last.tableBytes(scheme), Scheme.TABLE_BYTES);
-    PassTables writer = new PassTables(scheme, product.coefficients());
-    for (PassStep step : cut) {
-      writer.write(
-          step.shape(), step.firstSource(), step.firstTarget(), tables.asSlice(step.tableOffset()));
-    }
+  VectorTransform(List<Step> steps, boolean accumulate) {
+    this.steps = steps.toArray(new Step[0]);
+    this.accumulate = accumulate;
   }
 
   @Override
   public void apply(MemorySegment[] sources, MemorySegment[] targets, long length) {
-    long direct = reached(sources) && reached(targets) ? length - length % scheme.stepBytes() : 0;
+    long direct = reached(sources) && reached(targets) ? length - length % Pass.STEP_BYTES : 0;
     if (direct > 0) {
       Places idle = this.idle.getAndSet(null);
       Places places =
@@ -97,15 +83,15 @@ final class VectorTransform implements Transform {
         multiplyBlock(sources, targets, offset, (int) Math.min(BLOCK_BYTES, length - offset));
       }
     } finally {
-      Reference.reachabilityFence(tables);
+      Reference.reachabilityFence(steps);
     }
   }
 
   private void multiplyBlock(long[] sources, long[] targets, long offset, int bytes) {
-    for (int i = 0; i < steps.length; i++) {
-      PassStep step = steps[i];
-      long table = tables.address() + step.tableOffset();
-      passes[i].run(sources, step.firstSource(), targets, step.firstTarget(), offset, bytes, table);
+    for (Step step : steps) {
+      long table = step.tables().address();
+      step.pass()
+          .run(sources, step.firstSource(), targets, step.firstTarget(), offset, bytes, table);
     }
   }
 
@@ -129,13 +115,13 @@ final class VectorTransform implements Transform {
     }
   }
 
-  private long wholeSteps(long bytes) {
-    int step = scheme.stepBytes();
+  private static long wholeSteps(long bytes) {
+    int step = Pass.STEP_BYTES;
     return (bytes + step - 1) / step * step;
   }
 
   private static MemorySegment[] scratch(Arena arena, int count, int stride) {
-    MemorySegment whole = arena.allocate((long) count * stride, Scheme.TABLE_BYTES);
+    MemorySegment whole = arena.allocate((long) count * stride, Pass.TABLE_BYTES);
     MemorySegment[] parts = new MemorySegment[count];
     for (int i = 0; i < count; i++) {
       parts[i] = whole.asSlice((long) i * stride, stride);

@@ -17,10 +17,10 @@ class DeltaTest {
   void deltaEqualsEncodingAnew(Kernel kernel) {
     Random random = new Random(Shards.seed("DeltaTest"));
     ErasureCode[] codes = {
-      ErasureCode.reedSolomon(6, 3, kernel, kernel),
-      ErasureCode.reedSolomon(4, 5, kernel, kernel),
-      ErasureCode.xor(3, kernel, kernel),
-      ErasureCode.mirror(3, kernel, kernel)
+      ErasureCode.reedSolomon(6, 3, kernel),
+      ErasureCode.reedSolomon(4, 5, kernel),
+      ErasureCode.xor(3, kernel),
+      ErasureCode.mirror(3, kernel)
     };
     for (ErasureCode code : codes) {
       for (int round = 0; round < 30; round++) {

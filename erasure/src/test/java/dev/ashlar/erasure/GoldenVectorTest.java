@@ -44,7 +44,7 @@ class GoldenVectorTest {
           for (int p = 0; p < golden.m; p++) {
             parity[p] = shards.make(LENGTH, 0);
           }
-          ErasureCode.reedSolomon(golden.k, golden.m, kernel, kernel).encode(data, parity, LENGTH);
+          ErasureCode.reedSolomon(golden.k, golden.m, kernel).encode(data, parity, LENGTH);
           assertEquals(golden.sha256, sha256(parity[golden.parity]), golden + " heap=" + heap);
           shards.checkGuards();
         }
@@ -55,7 +55,7 @@ class GoldenVectorTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void parityIsVerified(Kernel kernel) {
-    ErasureCode code = ErasureCode.reedSolomon(2, 1, kernel, kernel);
+    ErasureCode code = ErasureCode.reedSolomon(2, 1, kernel);
     MemorySegment[] data = {
       MemorySegment.ofArray(new byte[] {1, 2}), MemorySegment.ofArray(new byte[] {3, 4})
     };

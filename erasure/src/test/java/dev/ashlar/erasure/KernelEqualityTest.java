@@ -11,14 +11,19 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Every kernel makes the bytes that the definition says, for every length, offset and shape. */
 class KernelEqualityTest {
   private static final int LONGEST = 1100;
+  private static final int PRODUCTS = 25;
 
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void everyLengthAndOffset(Kernel kernel) {
     Random random = new Random(Shards.seed("KernelEqualityTest.everyLengthAndOffset"));
     for (boolean heap : new boolean[] {false, true}) {
-      for (int length = 1; length <= LONGEST; length++) {
-        check(kernel, 1 + random.nextInt(5), 1 + random.nextInt(3), length, heap, random);
+      for (int first = 1; first <= PRODUCTS; first++) {
+        Product product = product(1 + random.nextInt(5), 1 + random.nextInt(3), random);
+        Transform transform = kernel.compile(product);
+        for (int length = first; length <= LONGEST; length += PRODUCTS) {
+          check(product, transform, length, heap, random);
+        }
       }
     }
   }
@@ -64,16 +69,27 @@ class KernelEqualityTest {
 
   private static void check(
       Kernel kernel, int sources, int targets, int length, boolean heap, Random random) {
+    Product product = product(sources, targets, random);
+    check(product, kernel.compile(product), length, heap, random);
+  }
+
+  private static Product product(int sources, int targets, Random random) {
+    return new Product(coefficients(targets, sources, random), random.nextBoolean());
+  }
+
+  private static void check(
+      Product product, Transform transform, int length, boolean heap, Random random) {
     try (Arena arena = Arena.ofConfined()) {
       Shards shards = new Shards(arena, heap);
-      Product product = new Product(coefficients(targets, sources, random), random.nextBoolean());
+      int sources = product.sources();
+      int targets = product.targets();
       MemorySegment[] from = shards.random(sources, length, random);
       MemorySegment[] to = shards.random(targets, length, random);
       byte[][] before = new byte[targets][];
       for (int t = 0; t < targets; t++) {
         before[t] = product.accumulate() ? Shards.bytes(to[t]) : new byte[length];
       }
-      kernel.compile(product).apply(from, to, length);
+      transform.apply(from, to, length);
       assertProduct(product, from, before, to, length);
       shards.checkGuards();
     }

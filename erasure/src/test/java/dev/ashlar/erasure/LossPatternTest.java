@@ -20,13 +20,13 @@ class LossPatternTest {
   private static List<ErasureCode> codes(Kernel kernel) {
     List<ErasureCode> codes = new ArrayList<>();
     for (int[] km : new int[][] {{1, 0}, {1, 1}, {2, 1}, {3, 5}, {4, 2}, {6, 3}}) {
-      codes.add(ErasureCode.reedSolomon(km[0], km[1], kernel, kernel));
+      codes.add(ErasureCode.reedSolomon(km[0], km[1], kernel));
     }
     for (int k : new int[] {1, 2, 5, 7}) {
-      codes.add(ErasureCode.xor(k, kernel, kernel));
+      codes.add(ErasureCode.xor(k, kernel));
     }
     for (int copies : new int[] {1, 2, 3, 5}) {
-      codes.add(ErasureCode.mirror(copies, kernel, kernel));
+      codes.add(ErasureCode.mirror(copies, kernel));
     }
     return codes;
   }

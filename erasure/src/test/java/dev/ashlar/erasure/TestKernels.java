@@ -10,8 +10,9 @@ final class TestKernels {
   static List<Kernel> all() {
     List<Kernel> all = new ArrayList<>();
     all.add(Kernels.scalar());
-    for (Scheme scheme : Kernels.schemes()) {
-      all.add(Kernels.forced(scheme.text()));
+    all.addAll(Kernels.vectorKernels());
+    if (!(all.getLast() instanceof SixBitKernel)) {
+      all.add(new SixBitKernel()); // the Vector API emulates 512 bits
     }
     return all;
   }

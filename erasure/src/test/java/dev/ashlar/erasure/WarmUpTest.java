@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
@@ -12,10 +11,10 @@ import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import jdk.incubator.vector.ByteVector;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -23,34 +22,30 @@ import org.junit.jupiter.api.Test;
  * fast.
  */
 class WarmUpTest {
-  /** Claims to be ready when told so. */
-  private static final class LateKernel implements Kernel {
-    volatile boolean ready;
-    volatile int asked;
-    volatile int compiled;
+  private static final Product PRODUCT =
+      new Product(Matrix.of(2, 4, (t, s) -> 29 + 47 * s + t), false);
+
+  /** Counts calls and computes nothing. */
+  private static final class CountingKernel implements Kernel {
+    int calls;
 
     @Override
     public String name() {
-      return "late";
+      return "counting";
     }
 
     @Override
-    public boolean ready(Product product) {
-      return ready;
-    }
-
-    @Override
-    @SuppressWarnings("NonAtomicVolatileUpdate") // one thread
-    public void warm(Product product) {
-      asked++;
-    }
-
-    @Override
-    @SuppressWarnings("NonAtomicVolatileUpdate") // one thread
     public Transform compile(Product product) {
-      compiled++;
-      return Kernels.scalar().compile(product);
+      return (_, _, _) -> calls++;
     }
+  }
+
+  private final CountingKernel vector = new CountingKernel();
+  private final List<Runnable> background = new ArrayList<>();
+
+  private ErasureCode code(boolean accepted) {
+    return ErasureCode.reedSolomon(
+        2, 1, new TieredKernel(vector, background::add, (_, _) -> accepted));
   }
 
   private static MemorySegment[] heap(int count, int length) {
@@ -63,84 +58,59 @@ class WarmUpTest {
 
   @Test
   void switchesWhenReady() {
-    LateKernel late = new LateKernel();
-    ErasureCode code = ErasureCode.reedSolomon(2, 1, late, Kernels.scalar());
+    ErasureCode code = code(true);
+    code.warmUp();
     code.encode(heap(2, 100), heap(1, 100), 100);
-    assertEquals(0, late.compiled);
+    assertEquals(0, vector.calls);
     assertFalse(code.isWarm());
-    late.ready = true;
+    background.forEach(Runnable::run);
     assertTrue(code.isWarm());
     code.encode(heap(2, 100), heap(1, 100), 100);
+    assertEquals(1, vector.calls);
+  }
+
+  @Test
+  void rejectedCodeIsNeitherUsedNorTriedAgain() {
+    ErasureCode code = code(false);
+    code.warmUp();
+    background.removeFirst().run();
+    code.warmUp();
     code.encode(heap(2, 100), heap(1, 100), 100);
-    assertEquals(1, late.compiled);
+    assertEquals(0, vector.calls);
+    assertEquals(List.of(), background);
   }
 
   @Test
   void asksOnlyAfterMuchWorkOrOnDemand() {
-    LateKernel late = new LateKernel();
-    ErasureCode code = ErasureCode.reedSolomon(2, 1, late, Kernels.scalar());
+    ErasureCode code = code(true);
     int length = 1 << 20;
     MemorySegment[] data = heap(2, length);
     MemorySegment[] parity = heap(1, length);
-    long calls = Plan.WARM_AFTER_BYTES / (2L * length);
-    for (int i = 0; i < calls - 1; i++) {
+    code.reconstruct(heap(3, 100), new boolean[] {false, true, true}, new int[] {0}, 100);
+    for (long done = 0; done < TieredKernel.WARM_AFTER_BYTES; done += 2L * length) {
+      assertEquals(0, background.size());
       code.encode(data, parity, length);
     }
-    assertEquals(0, late.asked);
-    code.encode(data, parity, length);
-    assertEquals(1, late.asked);
+    assertEquals(1, background.size());
     code.warmUp();
-    assertEquals(3, late.asked);
-  }
-
-  /** One lost server is another index in each chunk. */
-  @Test
-  void whatOnePatternDidCountsForTheOthers() {
-    LateKernel late = new LateKernel();
-    ErasureCode code = ErasureCode.reedSolomon(2, 1, late, Kernels.scalar());
-    int length = 1 << 20;
-    long calls = Plan.WARM_AFTER_BYTES / (2L * length);
-    MemorySegment[] shards = heap(3, length);
-    for (long i = 0; i < calls; i++) {
-      assertEquals(0, late.asked);
-      int lost = (int) (i % 2);
-      boolean[] present = {true, true, true};
-      present[lost] = false;
-      code.reconstruct(shards, present, new int[] {lost}, length);
-    }
-    assertEquals(1, late.asked);
-  }
-
-  @Test
-  void tasksRunOneAfterTheOtherAndTheThreadEnds() throws InterruptedException {
-    WarmUp warmUp = new WarmUp();
-    for (int round = 0; round < 3; round++) {
-      CountDownLatch done = new CountDownLatch(2);
-      warmUp.submit(done::countDown);
-      warmUp.submit(done::countDown);
-      assertTrue(done.await(20, TimeUnit.SECONDS));
-    }
+    assertEquals(2, background.size(), "the loss pattern is compiled too");
   }
 
   @Test
   void aPassThatComputesWrongBytesIsRejected() {
-    Pass wrong = (sources, firstSource, targets, firstTarget, offset, bytes, tables) -> {};
-    assertFalse(
-        new SpeedTest(Scheme.VECTOR_128, new Shape(2, 2, false), wrong, 60_000_000_000L).run());
+    assertFalse(SpeedTest.accepts(PRODUCT, vector.compile(PRODUCT), SpeedTest.LIMIT_NANOS));
   }
 
   @Test
   void aPassThatStaysSlowIsRejected() {
-    Pass slow =
-        (sources, firstSource, targets, firstTarget, offset, bytes, tables) -> {
-          if (bytes > 1000) {
-            long until = System.nanoTime() + 20_000_000;
-            while (System.nanoTime() < until) {
-              Thread.onSpinWait();
-            }
+    Transform correct = Kernels.scalar().compile(PRODUCT);
+    Transform slow =
+        (sources, targets, length) -> {
+          for (int i = 0; i < length / 16; i++) {
+            correct.apply(sources, targets, length);
           }
         };
-    assertFalse(new SpeedTest(Scheme.VECTOR_128, new Shape(1, 1, false), slow, 1).run());
+    assertFalse(SpeedTest.accepts(PRODUCT, slow, 50_000_000));
   }
 
   @Test
@@ -152,27 +122,14 @@ class WarmUpTest {
   }
 
   @Test
-  void theNextCandidateFollowsARejectedOne() {
-    WarmUp warmUp = new WarmUp();
-    VectorKernel first = new VectorKernel(Scheme.VECTOR_256, warmUp);
-    VectorKernel second = new VectorKernel(Scheme.VECTOR_128, warmUp);
-    AutoKernel auto = new AutoKernel(List.of(first, second));
-    assertEquals("auto(vector256)", auto.name());
-    first.reject();
-    assertEquals("auto(vector128)", auto.name());
-    second.reject();
-    auto.warm(new Product(Matrix.xor(2), false));
-    assertFalse(auto.ready(new Product(Matrix.xor(2), false)));
-  }
-
-  @Test
   void theBestKernelOfTheMachineIsPreferred() throws IOException {
     assumeTrue(System.getProperty(Kernels.PROPERTY) == null);
     Path processor = Path.of("/proc/cpuinfo");
-    assumeTrue(Files.isReadable(processor) && Kernels.schemes().contains(Scheme.SIX_BIT));
+    assumeTrue(Files.isReadable(processor));
     boolean vbmi =
         Files.readString(processor, StandardCharsets.ISO_8859_1).contains(" avx512vbmi ");
-    String expected = vbmi ? "auto(six-bit)" : "auto(vector128)";
+    String expected =
+        vbmi ? "auto(six-bit)" : "auto(vector" + ByteVector.SPECIES_PREFERRED.vectorBitSize() + ")";
     assertEquals(expected, Kernels.preferred().name());
   }
 
@@ -188,34 +145,32 @@ class WarmUpTest {
               Plan.solve(
                   generator,
                   new Pattern(new BitSet(), new BitSet(), new BitSet(), false),
-                  Kernels.scalar(),
-                  Kernels.scalar(),
-                  new SlowWork()));
+                  Kernels.scalar()));
     }
-    assertEquals(PlanCache.CAPACITY, cache.size());
+    assertEquals(PlanCache.CAPACITY, cache.all().size());
   }
 
-  /**
-   * The real thing: on a machine with vectors, the kernel becomes ready or is rejected, and the
-   * bytes stay right all the while.
-   */
   @Test
-  void theVectorKernelBecomesReady() {
-    List<Scheme> schemes = Kernels.schemes();
-    assumeFalse(schemes.isEmpty());
-    VectorKernel kernel = new VectorKernel(schemes.getFirst(), new WarmUp());
-    ErasureCode code = ErasureCode.reedSolomon(2, 1, kernel, Kernels.scalar());
-    code.warmUp();
+  void bytesAreTheSameBeforeAndAfterARealWarmUp() {
+    Kernel kernel =
+        new TieredKernel(
+            Kernels.vectorKernels().getLast(),
+            Runnable::run,
+            (product, transform) -> {
+              var _ =
+                  SpeedTest.accepts(product, transform, 5_000_000_000L); // depends on the machine
+              return true;
+            });
+    ErasureCode code = ErasureCode.reedSolomon(2, 1, kernel);
     MemorySegment[] data = heap(2, 4096);
     MemorySegment[] parity = heap(1, 4096);
     data[0].fill((byte) 1);
     data[1].fill((byte) 3);
-    long deadline = System.nanoTime() + 120_000_000_000L;
-    while (!code.isWarm() && !kernel.isRejected() && System.nanoTime() < deadline) {
-      encodeAndCheck(code, data, parity);
-    }
     encodeAndCheck(code, data, parity);
-    assertTrue(code.isWarm() || kernel.isRejected());
+    code.warmUp();
+    assertTrue(code.isWarm());
+    parity[0].fill((byte) 0);
+    encodeAndCheck(code, data, parity);
   }
 
   private static void encodeAndCheck(

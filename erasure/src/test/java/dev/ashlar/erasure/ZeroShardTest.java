@@ -19,7 +19,7 @@ class ZeroShardTest {
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void nullEqualsZeros(Kernel kernel) {
     Random random = new Random(Shards.seed("ZeroShardTest"));
-    ErasureCode code = ErasureCode.reedSolomon(4, 2, kernel, kernel);
+    ErasureCode code = ErasureCode.reedSolomon(4, 2, kernel);
     for (int zero = 0; zero < 1 << code.dataShards(); zero++) {
       try (Arena arena = Arena.ofConfined()) {
         encodeAndRebuild(code, zero, new Shards(arena, random.nextBoolean()), random);
