@@ -8,7 +8,7 @@ import java.util.Locale;
 
 /** How this program starts another process of itself. */
 final class JavaCommand {
-  /** The parent pom's jvm.flags, without vector code; bin/ashlar has them too. */
+  /** The parent pom's jvm.flags, without the Vector API; bin/ashlar has them too. */
   static final List<String> FLAGS =
       List.of(
           "--enable-native-access=ALL-UNNAMED",
@@ -38,7 +38,18 @@ final class JavaCommand {
   /** Set for test tools, whose own classes stay off the class path of the servers they start. */
   private static final String LAUNCHER_JAR = "ashlar.launcher";
 
-  private static final String SCALAR = "-Dashlar.erasure.kernel=scalar";
+  /**
+   * C2 waits 200 times as long as usual, except with the codec's loops, which it vectorizes. The
+   * start script has the same flags for transfers.
+   */
+  static final List<String> LATE_C2 =
+      List.of(
+          "-XX:CompileCommand=quiet",
+          "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.Row*::*,0.005",
+          "-XX:Tier4InvocationThreshold=1000000",
+          "-XX:Tier4MinInvocationThreshold=120000",
+          "-XX:Tier4CompileThreshold=3000000",
+          "-XX:Tier4BackEdgeThreshold=1000000000");
 
   /** MiB of the old generation at the start: a JVM whose cache's objects do not fit ends. */
   private static final int CACHED_OBJECTS = 16;
@@ -50,16 +61,15 @@ final class JavaCommand {
    * classes for each.
    */
   enum Kind {
-    /** Clients within: with vector code, which keeps the JVM from archiving its modules. */
+    /** Clients within: with the Vector API, which keeps the JVM from archiving its modules. */
     FULL,
 
     /** A master: both compilers, and nothing to encode. */
     MASTER,
 
     /**
-     * What costs a chunk server time is the kernel, checksums and copying, none of which gets
-     * faster by the second compiler; its work costs more than it gives back, in time and in memory.
-     * Vector code would need it, so rebuilding runs on the scalar kernel.
+     * A chunk server spends its time in the kernel, on checksums and on copying. C2 speeds up none
+     * of these, so it starts late.
      */
     SERVER,
     /** A short command. */
@@ -73,17 +83,14 @@ final class JavaCommand {
                 "--add-opens=java.base/java.io=ALL-UNNAMED"); // as the cache was made with
         case MASTER ->
             List.of(
-                SCALAR,
                 // A third of a master's first minute goes to the second compiler, most of it for
                 // what was put into one another; the code is as fast with less of that.
                 "-XX:InlineSmallCode=1000",
                 "-XX:FreqInlineSize=100",
                 "-Dio.netty.allocator.maxOrder=7"); // messages are small: memory by 1 MiB
-        case LIGHT -> List.of("-XX:TieredStopAtLevel=1", SCALAR);
+        case LIGHT -> List.of("-XX:TieredStopAtLevel=1");
         case SERVER ->
             List.of(
-                "-XX:TieredStopAtLevel=1",
-
                 // A server takes few pieces a second: by the usual counts it would interpret what
                 // it does for them for gigabytes. For all code, a start would cost a fifth more.
                 "-XX:CompileCommand=quiet",
@@ -91,8 +98,7 @@ final class JavaCommand {
                 "-XX:CompileCommand=CompileThresholdScaling,io.netty.*::*,0.1",
                 // Making stubs for LMDB is a fifth of a start, for a few calls a block.
                 "-Djnr.ffi.asm.enabled=false",
-                "-Dio.netty.allocator.maxOrder=7", // large pieces have their own pool
-                SCALAR);
+                "-Dio.netty.allocator.maxOrder=7"); // large pieces have their own pool
       };
     }
 
@@ -150,6 +156,9 @@ final class JavaCommand {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(kind.flags());
+    if (kind == Kind.SERVER) {
+      command.addAll(LATE_C2); // last, because the last matching CompileCommand wins
+    }
     command.addAll(FLAGS);
     command.addAll(COMMON);
     return command;

@@ -40,11 +40,11 @@ class JavaCommandTest {
   /** The compiler says nothing if there is no such class, and a put takes a third more CPU. */
   @Test
   void theLoopsThatTheScriptNamesExist() throws Exception {
-    Matcher m =
-        Pattern.compile("Scaling,([\\w.]+)::")
-            .matcher(Files.readString(ROOT.resolve("bin/ashlar")));
+    String script = Files.readString(ROOT.resolve("bin/ashlar"));
+    JavaCommand.LATE_C2.forEach(flag -> assertTrue(script.contains(flag), flag));
+    Matcher m = Pattern.compile("Scaling,([\\w.]+)\\*::").matcher(script);
     assertTrue(m.find());
-    assertEquals("dev.ashlar.erasure", Class.forName(m.group(1)).getPackageName());
+    assertTrue(Class.forName("dev.ashlar.erasure.RowLoops").getName().startsWith(m.group(1)));
   }
 
   /** Runs the script with a program in place of java that tells its arguments. */
