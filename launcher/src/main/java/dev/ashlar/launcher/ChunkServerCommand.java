@@ -10,6 +10,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.config.Addresses;
 import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
@@ -124,13 +126,28 @@ final class ChunkServerCommand implements CliCommand {
     ChunkServerConfig config = config(a);
     Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
     String what = "Chunk server " + config.name();
-    return Serving.serve(a, what, () -> start(config, credentials, what));
+    HttpSettings http =
+        HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
+    return Serving.serve(
+        a,
+        what,
+        () ->
+            HttpOption.serve(
+                http, credentials, monitor -> start(config, credentials, what, monitor)));
   }
 
   private static AutoCloseable start(
-      ChunkServerConfig config, @Nullable Credentials credentials, String what) throws IOException {
+      ChunkServerConfig config,
+      @Nullable Credentials credentials,
+      String what,
+      @Nullable Monitor monitor)
+      throws IOException {
     try {
-      return ChunkServer.start(config, credentials);
+      ChunkServer server = ChunkServer.start(config, credentials);
+      if (monitor != null) {
+        monitor.addChunkServer(config.name(), server);
+      }
+      return server;
     } catch (IOException e) {
       throw Serving.explained(
           what, config.bind().getHostString() + ":" + config.bind().getPort(), e);

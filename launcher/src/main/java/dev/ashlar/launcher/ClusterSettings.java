@@ -2,6 +2,7 @@ package dev.ashlar.launcher;
 
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.io.Reader;
@@ -31,6 +32,7 @@ import java.util.stream.IntStream;
  * @param formed whether the masters were all up once: from then on a master with an empty directory
  *     is one that lost its vote
  * @param secure whether all connections use mutual TLS
+ * @param http "auto", "off" or HOST:PORT; see {@link LocalHttp}
  */
 record ClusterSettings(
     List<String> masterNames,
@@ -42,7 +44,8 @@ record ClusterSettings(
     Duration downAfter,
     ServerSettings each,
     boolean formed,
-    boolean secure) {
+    boolean secure,
+    String http) {
   static final int PORTS_FOR_MASTERS = 10;
   static final int MAX_MASTERS = 5;
   static final int MAX_SERVERS = 200;
@@ -111,7 +114,7 @@ record ClusterSettings(
 
   ClusterSettings withFormed() {
     return new ClusterSettings(
-        masterNames, servers, disks, policy, port, processes, downAfter, each, true, secure);
+        masterNames, servers, disks, policy, port, processes, downAfter, each, true, secure, http);
   }
 
   /**
@@ -128,7 +131,7 @@ record ClusterSettings(
     List<String> names = new ArrayList<>(masterNames);
     names.set(index - 1, "master-" + (last + 1));
     return new ClusterSettings(
-        names, servers, disks, policy, port, processes, downAfter, each, formed, secure);
+        names, servers, disks, policy, port, processes, downAfter, each, formed, secure, http);
   }
 
   /** The policy must fit on the disks. */
@@ -170,8 +173,9 @@ record ClusterSettings(
           Durations.parse(need(p, "down-after")),
           ServerSettings.load(p),
           Boolean.parseBoolean(need(p, "formed")),
-          !p.getProperty("secure", "false").strip().equals("false"));
-    } catch (IllegalArgumentException | CharacterCodingException e) {
+          !p.getProperty("secure", "false").strip().equals("false"),
+          LocalHttp.normalize(p.getProperty("http", LocalHttp.AUTO)));
+    } catch (UsageException | IllegalArgumentException | CharacterCodingException e) {
       throw new FailedException(
           file
               + " cannot be read ("
@@ -211,6 +215,7 @@ record ClusterSettings(
     each.store(p);
     p.setProperty("formed", "" + formed);
     p.setProperty("secure", "" + secure);
+    p.setProperty("http", http);
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
     try (Writer writer = Files.newBufferedWriter(fresh)) {
       p.store(writer, "A local Ashlar cluster. Read by 'up' and 'down'.");

@@ -53,7 +53,8 @@ final class DemoCluster {
             DOWN_AFTER,
             ServerSettings.DEFAULT,
             false,
-            secure);
+            secure,
+            HttpOption.OFF);
   }
 
   Path dir() {

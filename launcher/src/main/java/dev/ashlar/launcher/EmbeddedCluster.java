@@ -1,10 +1,12 @@
 package dev.ashlar.launcher;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -20,6 +22,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +36,7 @@ final class EmbeddedCluster implements AutoCloseable {
 
   private final Deque<AutoCloseable> servers = new ArrayDeque<>();
   private final PidFile pid;
+  private @Nullable Monitor monitor;
 
   private EmbeddedCluster(PidFile pid) {
     this.pid = pid;
@@ -43,9 +47,14 @@ final class EmbeddedCluster implements AutoCloseable {
    *
    * @param formed whether they were a cluster before: then those that cannot start are told, and
    *     the others go on without
+   * @param http the address of their shared HTTP endpoint, or "off"
    */
   static EmbeddedCluster start(
-      ClusterDirectory directory, List<Members.Member> members, boolean formed, Terminal terminal)
+      ClusterDirectory directory,
+      List<Members.Member> members,
+      boolean formed,
+      String http,
+      Terminal terminal)
       throws IOException, InterruptedException {
     EmbeddedCluster cluster =
         new EmbeddedCluster(new PidFile(directory.pid(LocalCluster.EMBEDDED)));
@@ -53,12 +62,31 @@ final class EmbeddedCluster implements AutoCloseable {
     try {
       cluster.pid.claim(); // a disk may take minutes to open, and whoever stops us must find us
       cluster.startAll(members.stream().filter(Members.Member::master).toList(), formed, terminal);
+      cluster.serveHttp(http, members.size());
       cluster.startAll(members.stream().filter(m -> !m.master()).toList(), formed, terminal);
       started = true;
       return cluster;
     } finally {
       if (!started) {
         cluster.close();
+      }
+    }
+  }
+
+  /** Opens the endpoint with the credentials of the first running master. */
+  private void serveHttp(String address, int members) throws IOException {
+    List<RunningMaster> masters =
+        servers.reversed().stream().map(RunningMaster.class::cast).toList();
+    try {
+      monitor =
+          HttpOption.open(
+              HttpOption.parse(address), masters.getFirst().config().credentials(), members);
+    } catch (UsageException e) {
+      throw new FailedException(Program.explain(e), e);
+    }
+    if (monitor != null) {
+      for (RunningMaster master : masters) {
+        monitor.addMaster(master.config(), master.server());
       }
     }
   }
@@ -77,6 +105,9 @@ final class EmbeddedCluster implements AutoCloseable {
     for (Map.Entry<String, Future<AutoCloseable>> s : starts.entrySet()) {
       try {
         servers.push(s.getValue().get());
+        if (monitor != null && servers.peek() instanceof ChunkServer server) {
+          monitor.addChunkServer(s.getKey(), server);
+        }
       } catch (ExecutionException e) {
         failed.put(s.getKey(), Objects.requireNonNullElse(e.getCause(), e));
       }
@@ -161,6 +192,9 @@ final class EmbeddedCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    if (monitor != null) {
+      monitor.close();
+    }
     while (!servers.isEmpty()) {
       AutoCloseable server = servers.pop();
       try {

@@ -100,6 +100,7 @@ final class LocalCluster {
       return new Started(true, Map.of(), null);
     }
     Processes.mustBeFree(missing.stream().flatMap(m -> m.ports().stream()).toList());
+    new LocalHttp(settings).requireAvailable(missing.stream().map(Members.Member::name).toList());
     List<Integer> wiped =
         settings.formed() ? MasterDirectories.wiped(directory, settings) : List.of();
     settings.store(directory.settings());
@@ -248,7 +249,12 @@ final class LocalCluster {
     }
     Logs.toFile(directory.log(EMBEDDED), Serving.LOG_BYTES);
     EmbeddedCluster embedded =
-        EmbeddedCluster.start(directory, members().all(), settings.formed(), terminal);
+        EmbeddedCluster.start(
+            directory,
+            members().all(),
+            settings.formed(),
+            new LocalHttp(settings).shared(),
+            terminal);
     boolean started = false;
     try {
       ready(Map.of());
@@ -290,7 +296,12 @@ final class LocalCluster {
   int serveInBackground() throws IOException, InterruptedException {
     Logs.toFile(directory.log(EMBEDDED), Serving.LOG_BYTES);
     EmbeddedCluster embedded =
-        EmbeddedCluster.start(directory, members().all(), settings.formed(), terminal);
+        EmbeddedCluster.start(
+            directory,
+            members().all(),
+            settings.formed(),
+            new LocalHttp(settings).shared(),
+            terminal);
     Serving.untilStopped(embedded::close);
     return ExitCode.GOOD;
   }
@@ -337,7 +348,7 @@ final class LocalCluster {
         : " --dir " + directory.root();
   }
 
-  private void reach() {
+  private void reach() throws IOException {
     String admin = directory.credentials(LocalCredentials.ADMIN).toString();
     terminal
         .out()
@@ -351,6 +362,10 @@ final class LocalCluster {
             "  or set:   export ASHLAR_CLUSTER="
                 + settings.address()
                 + (settings.secure() ? " ASHLAR_CREDENTIALS=" + admin : ""));
+    String login = settings.secure() ? " (log in with 'bin/ashlar console')" : "";
+    new LocalHttp(settings)
+        .console(credentials().admin())
+        .ifPresent(url -> terminal.out().println("  Console:  " + url + login));
     terminal.out().println("  Stop it:  bin/ashlar down" + dirFlag());
     terminal.out().flush();
   }

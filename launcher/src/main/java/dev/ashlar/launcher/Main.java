@@ -60,6 +60,7 @@ public final class Main {
         new Program.Section(
             "Try it", List.of(new DemoCommand(), new UpCommand(), new DownCommand())));
     sections.addAll(ClientCommands.sections());
+    sections.add(new Program.Section("Monitoring", List.of(new ConsoleCommand())));
     sections.add(new Program.Section("Mounts", List.of(new MountCommand(), new UmountCommand())));
     sections.add(
         new Program.Section("Block volumes", List.of(new VolumeCommand(), new NbdCommand())));

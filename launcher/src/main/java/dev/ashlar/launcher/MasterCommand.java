@@ -12,6 +12,8 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
@@ -20,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** master: one metadata master, in the foreground. */
 final class MasterCommand implements CliCommand {
@@ -168,19 +171,26 @@ final class MasterCommand implements CliCommand {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
     Duration repackEvery = repackEvery(a);
+    HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     String what = "Master " + config.name();
     return Serving.serve(
         a,
         what,
-        () -> {
-          RunningMaster master = RunningMaster.start(config, repackEvery);
-          var _ =
-              master
-                  .server()
-                  .started()
-                  .whenComplete((_, failure) -> Serving.endIfFailed(what, failure));
-          return master;
-        });
+        () ->
+            HttpOption.serve(
+                http, config.credentials(), monitor -> start(config, repackEvery, what, monitor)));
+  }
+
+  private static RunningMaster start(
+      MasterConfig config, Duration repackEvery, String what, @Nullable Monitor monitor)
+      throws IOException {
+    RunningMaster master = RunningMaster.start(config, repackEvery);
+    if (monitor != null) {
+      monitor.addMaster(config, master.server());
+    }
+    var _ =
+        master.server().started().whenComplete((_, failure) -> Serving.endIfFailed(what, failure));
+    return master;
   }
 
   static Duration repackEvery(ServerArguments a) throws UsageException {

@@ -110,6 +110,7 @@ record Members(ClusterDirectory directory, ClusterSettings settings) {
   /** What it is told in a process of its own. */
   List<String> arguments(Member m) {
     List<String> arguments = new ArrayList<>(m.arguments);
+    arguments.add("--http=" + new LocalHttp(settings).of(m.name));
     arguments.addAll(
         List.of(
             "--pid-file",

@@ -9,6 +9,8 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.monitor.Monitor;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.security.Credentials;
@@ -61,6 +63,7 @@ final class MountCommand implements CliCommand {
   @Override
   public Options options() {
     return Connection.options()
+        .addOptions(HttpOption.options())
         .addOption(NbdCommand.value("path", "REMOTE", "the directory to mount; default /"))
         .addOption(null, "read-only", false, "refuse changes")
         .addOption(null, "allow-other", false, "admit other users, subject to file permissions")
@@ -97,6 +100,7 @@ final class MountCommand implements CliCommand {
             AshlarMount.SUBTYPE,
             in.has("allow-other"),
             flags(in));
+    HttpSettings http = HttpOption.read(in);
     if (!in.has("foreground")) {
       return startInBackground(in, target);
     }
@@ -108,7 +112,12 @@ final class MountCommand implements CliCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
+        Monitor monitor = HttpOption.open(http, fs.credentials(), 1);
         AshlarMount mount = AshlarMount.start(fs, remote, target, options, timeout)) {
+      if (monitor != null) {
+        mount.observe(monitor.metrics().mount(target.normalize().toString()));
+        monitor.addGateway(fs, config.masters());
+      }
       ShutdownHook.onStop(() -> stop(mount, fs));
       ShutdownHook.install();
       in.terminal()

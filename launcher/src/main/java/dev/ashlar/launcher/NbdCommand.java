@@ -10,6 +10,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.Volumes;
@@ -65,6 +67,7 @@ final class NbdCommand implements CliCommand {
   @Override
   public Options options() {
     return Connection.options()
+        .addOptions(HttpOption.options())
         .addOption(value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
         .addOption(value("socket", "PATH", "listen on a Unix socket instead"))
         .addOption(
@@ -104,9 +107,12 @@ final class NbdCommand implements CliCommand {
     SocketAddress address = address(in);
     String where = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
     long memory = memory(in);
+    HttpSettings http = HttpOption.read(in);
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
+    Logs.toStandardError();
     try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in))) {
+            AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
+        Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
       String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
@@ -116,10 +122,13 @@ final class NbdCommand implements CliCommand {
       }
       boolean readOnly =
           in.has("read-only") || (credentials != null && credentials.identity().readOnly());
-      Logs.toStandardError();
       VolumeExports exports = new VolumeExports(volumes, readOnly, memory);
       Credentials tls = in.has("no-tls") ? null : fs.credentials();
       NbdServer server = listen(address, where, exports, tls);
+      if (monitor != null) {
+        server.observe(monitor.metrics()::volume);
+        monitor.addGateway(fs, Connection.config(in).masters());
+      }
       String scheme = tls == null ? "nbd" : "nbds";
       LOG.info(
           "Serving volumes at {}",

@@ -73,7 +73,8 @@ final class Rehearsal implements AutoCloseable {
             UpCommand.DOWN_AFTER,
             ServerSettings.DEFAULT,
             false,
-            false);
+            false,
+            LocalHttp.AUTO);
     Logs.toFile(directory.log(LocalCluster.EMBEDDED), Serving.LOG_BYTES);
     Members members = new Members(directory, settings);
     Members.Member master = members.masters().getFirst();
@@ -82,7 +83,8 @@ final class Rehearsal implements AutoCloseable {
     Process serverProcess = record(Kind.SERVER, members.arguments(server));
     List<Members.Member> others =
         members.all().stream().filter(m -> !m.equals(master) && !m.equals(server)).toList();
-    try (EmbeddedCluster _ = EmbeddedCluster.start(directory, others, false, terminal)) {
+    try (EmbeddedCluster _ =
+        EmbeddedCluster.start(directory, others, false, LocalHttp.ANY_PORT, terminal)) {
       Readiness.await(
           settings,
           null,

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.time.Duration;
 
 /** A master with what belongs to it in its process. */
-record RunningMaster(MasterServer server, BackgroundCompaction compaction)
+record RunningMaster(MasterConfig config, MasterServer server, BackgroundCompaction compaction)
     implements AutoCloseable {
   /**
    * Starts a master.
@@ -16,7 +16,8 @@ record RunningMaster(MasterServer server, BackgroundCompaction compaction)
   static RunningMaster start(MasterConfig config, Duration repackEvery) throws IOException {
     try {
       MasterServer server = MasterServer.start(config);
-      return new RunningMaster(server, BackgroundCompaction.start(server, config, repackEvery));
+      return new RunningMaster(
+          config, server, BackgroundCompaction.start(server, config, repackEvery));
     } catch (IOException e) {
       throw Serving.explained(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);

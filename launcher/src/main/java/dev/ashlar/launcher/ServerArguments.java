@@ -62,6 +62,7 @@ final class ServerArguments {
                 "file of KEY=VALUE lines, with these flags as keys; flags override it"))
         .addOption(flag(CHECK_CONFIG, "print the effective settings and exit without starting"))
         .addOption(CredentialsOption.option())
+        .addOptions(HttpOption.options())
         .addOption(option(PID_FILE, "FILE", "write the process id to this file"))
         .addOption(
             option(LOG, "FILE", "log file, rotated to FILE.1 at 8 MiB (default: standard error)"));

@@ -87,6 +87,11 @@ final class UpCommand implements CliCommand {
                     "rebuild a server's data after it has been unreachable this long (default "
                         + Durations.exact(DOWN_AFTER)
                         + ")"))
+            .addOption(
+                ServerArguments.option(
+                    HttpOption.NAME,
+                    "HOST:PORT",
+                    "address of the console and metrics, or 'off' (default 'auto': loopback, port P+9 if free)"))
             .addOption(ServerArguments.flag("processes", "run each server in a separate process"))
             .addOption(
                 ServerArguments.flag(
@@ -158,7 +163,8 @@ final class UpCommand implements CliCommand {
         in.duration("down-after", DOWN_AFTER),
         ServerSettings.of(in),
         false,
-        in.has("secure"));
+        in.has("secure"),
+        LocalHttp.normalize(in.text(HttpOption.NAME, LocalHttp.AUTO)));
   }
 
   /** The kept settings, with what flags may still change. */
@@ -177,7 +183,8 @@ final class UpCommand implements CliCommand {
         in.text("down-after") == null ? kept.downAfter() : asked.downAfter(),
         asked.each().over(kept.each()),
         kept.formed(),
-        kept.secure() || asked.secure());
+        kept.secure() || asked.secure(),
+        in.has(HttpOption.NAME) ? asked.http() : kept.http());
   }
 
   private static void same(Invocation in, String flag, Object kept, Object asked)

@@ -31,7 +31,8 @@ class ClusterSettingsTest {
         Duration.ofSeconds(15),
         new ServerSettings(new TreeMap<>(Map.of("capacity", "2t"))),
         false,
-        false);
+        false,
+        LocalHttp.AUTO);
   }
 
   @Test

@@ -243,7 +243,8 @@ class ServerArgumentsTest {
             UpCommand.DOWN_AFTER,
             each,
             false,
-            false);
+            false,
+            LocalHttp.AUTO);
     Members members = new Members(new ClusterDirectory(dir), settings);
     for (Members.Member m : members.all()) {
       String[] arguments = m.arguments().subList(1, m.arguments().size()).toArray(String[]::new);

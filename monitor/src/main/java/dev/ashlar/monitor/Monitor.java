@@ -1,0 +1,120 @@
+package dev.ashlar.monitor;
+
+import dev.ashlar.chunkserver.server.ChunkServer;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.monitor.cluster.ClusterReader;
+import dev.ashlar.monitor.console.Console;
+import dev.ashlar.monitor.http.HttpListener;
+import dev.ashlar.monitor.metrics.ClusterMetrics;
+import dev.ashlar.monitor.metrics.LocalMetrics;
+import dev.ashlar.monitor.metrics.Metrics;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import javax.net.ssl.SSLEngine;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The HTTP endpoint of a process. It starts before the servers, so that liveness probes succeed
+ * during a long recovery; each server is added once it runs. Thread-safe.
+ */
+public final class Monitor implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
+
+  private final @Nullable Credentials credentials;
+  private final Metrics metrics = new Metrics();
+  private final List<MasterServer> masters = new CopyOnWriteArrayList<>();
+  private final List<ClusterReader> readers = new CopyOnWriteArrayList<>();
+  private final Routes routes;
+  private final HttpListener listener;
+  private final String url;
+  private @Nullable Console console;
+
+  /**
+   * Starts to listen, with TLS if there are credentials.
+   *
+   * @param servers how many must be added before the process is ready
+   */
+  public Monitor(
+      HttpSettings settings, @Nullable Credentials credentials, String version, int servers)
+      throws IOException {
+    this.credentials = credentials;
+    metrics.add(out -> LocalMetrics.process(out, version, credentials));
+    routes = new Routes(settings, credentials, metrics, servers);
+    listener =
+        new HttpListener(
+            settings.address(),
+            HttpListener.Limits.DEFAULT,
+            credentials == null ? null : () -> newEngine(credentials),
+            routes::answer);
+    url = settings.url(credentials != null, listener.port());
+    LOG.info("Serving HTTP at {}", url);
+    if (credentials == null && !settings.address().getAddress().isLoopbackAddress()) {
+      LOG.warn("Without --credentials, anyone who reaches {} can read what it serves", url);
+    }
+  }
+
+  /** A client certificate is optional, because browsers and probes have none. */
+  private static SSLEngine newEngine(Credentials credentials) {
+    SSLEngine engine = credentials.sslContext().createSSLEngine();
+    engine.setUseClientMode(false);
+    engine.setEnabledProtocols(new String[] {Credentials.PROTOCOL});
+    engine.setWantClientAuth(true);
+    return engine;
+  }
+
+  /** The first master of a process also serves the console and the cluster's metrics. */
+  public synchronized void addMaster(MasterConfig config, MasterServer master) {
+    String name = config.name();
+    if (console == null) {
+      // Listed twice, so that the client tries no neighboring ports.
+      ClusterReader reader = reader(List.of(config.clientAddress(), config.clientAddress()));
+      console = new Console(master, reader, url, listener.port(), credentials);
+      routes.serve(console);
+      metrics.add(out -> {
+        if (masters.stream().anyMatch(MasterServer::leads)) {
+          ClusterMetrics.collect(out, reader);
+        }
+      });
+    }
+    masters.add(master);
+    master.announce(console::link);
+    master.observe(metrics.master(name));
+    metrics.add(out -> LocalMetrics.master(out.with("master", name), master));
+    routes.require(() -> Probes.master(master));
+  }
+
+  public void addChunkServer(String name, ChunkServer server) {
+    server.observe(metrics.chunkServer(name));
+    metrics.add(out -> LocalMetrics.chunkServer(out.with("server", name), server));
+    routes.require(() -> Probes.chunkServer(server));
+  }
+
+  /** Adds the client of an NBD gateway or a mount. */
+  public void addGateway(AshlarFileSystem fs, List<String> masterAddresses) {
+    ClusterReader reader = reader(masterAddresses); // the gateway's own client waits too long
+    metrics.add(out -> LocalMetrics.client(out, fs.stats()));
+    routes.require(() -> Probes.gateway(reader));
+  }
+
+  public Metrics metrics() {
+    return metrics;
+  }
+
+  private ClusterReader reader(List<String> addresses) {
+    ClusterReader reader = new ClusterReader(addresses, credentials);
+    readers.add(reader);
+    return reader;
+  }
+
+  @Override
+  public void close() {
+    listener.close();
+    readers.forEach(ClusterReader::close);
+  }
+}

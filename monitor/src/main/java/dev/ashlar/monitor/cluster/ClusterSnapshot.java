@@ -1,0 +1,42 @@
+package dev.ashlar.monitor.cluster;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.ScrubReply;
+import java.util.List;
+
+/** The leader's answers about the cluster, fetched together. */
+public record ClusterSnapshot(
+    HealthReport health,
+    ClusterStatus status,
+    MasterReply.Space space,
+    Inventory inventory,
+    ScrubReply.Status scrub,
+    MonitorReply.Activity activity) {
+  static ClusterSnapshot fetch(AshlarFileSystem fs) throws AshlarException {
+    HealthReport health = fs.health(); // waits for a leader, which the status does not
+    ClusterStatus status = fs.status();
+    if (!status.answeredBy().equals(status.leader())) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "The masters are electing a leader");
+    }
+    return new ClusterSnapshot(
+        health, status, fs.statfs(), fs.inventory(), fs.scrubStatus(), fetchActivity(fs));
+  }
+
+  private static MonitorReply.Activity fetchActivity(AshlarFileSystem fs) throws AshlarException {
+    try {
+      return fs.activity();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+      return new MonitorReply.Activity(List.of(), List.of()); // during a rolling upgrade
+    }
+  }
+}

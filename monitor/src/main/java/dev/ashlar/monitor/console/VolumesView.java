@@ -1,0 +1,71 @@
+package dev.ashlar.monitor.console;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The JSON of {@code /api/volumes}.
+ *
+ * @param next the {@code after} of the next page, null on the last
+ */
+record VolumesView(int total, List<Row> volumes, @Nullable String next) {
+  private static final int PAGE = 25;
+  private static final Duration TIMEOUT = Duration.ofSeconds(8);
+
+  /** A volume's details are in its data, so one may be unreadable while others are not. */
+  record Row(String name, @Nullable VolumeInfo info, String error) {}
+
+  static VolumesView read(AshlarFileSystem fs, String after) throws AshlarException {
+    Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "console", TIMEOUT);
+    List<VolumeName> all =
+        volumes.names().stream()
+            .filter(name -> !name.isSnapshot())
+            .sorted(Comparator.comparing(VolumeName::volume))
+            .toList();
+    List<VolumeName> page =
+        all.stream().filter(name -> name.volume().compareTo(after) > 0).limit(PAGE).toList();
+    boolean last = page.isEmpty() || page.getLast().equals(all.getLast());
+    return new VolumesView(
+        all.size(), describe(volumes, page), last ? null : page.getLast().volume());
+  }
+
+  private static List<Row> describe(Volumes volumes, List<VolumeName> names)
+      throws AshlarException {
+    List<Callable<VolumeInfo>> reads = new ArrayList<>();
+    names.forEach(name -> reads.add(() -> volumes.info(name)));
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      List<Future<VolumeInfo>> results =
+          threads.invokeAll(reads, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+      return IntStream.range(0, names.size())
+          .mapToObj(i -> row(names.get(i).volume(), results.get(i)))
+          .toList();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "The server is stopping", e);
+    }
+  }
+
+  private static Row row(String name, Future<VolumeInfo> result) {
+    return switch (result.state()) {
+      case SUCCESS -> new Row(name, result.resultNow(), "");
+      case FAILED -> new Row(name, null, String.valueOf(result.exceptionNow().getMessage()));
+      case CANCELLED, RUNNING -> new Row(name, null, "Its chunk servers did not answer in time");
+    };
+  }
+}

@@ -1,0 +1,184 @@
+package dev.ashlar.monitor.metrics;
+
+import dev.ashlar.monitor.cluster.ClusterReader;
+import dev.ashlar.monitor.cluster.ClusterSnapshot;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubReport;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The metrics of the whole cluster. Only the leader exports them, so sums count nothing twice. */
+public final class ClusterMetrics {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterMetrics.class);
+
+  private final Samples out;
+  private final ClusterSnapshot cluster;
+
+  private ClusterMetrics(Samples out, ClusterSnapshot cluster) {
+    this.out = out;
+    this.cluster = cluster;
+  }
+
+  public static void collect(Samples out, ClusterReader reader) {
+    ClusterMetrics metrics;
+    try {
+      metrics = new ClusterMetrics(out, reader.snapshot());
+    } catch (AshlarException e) {
+      LOG.info("A scrape lacks the cluster's metrics: {}", e.getMessage());
+      return;
+    }
+    metrics.health();
+    metrics.capacity();
+    metrics.redundancy();
+    metrics.rebuild();
+    metrics.masters();
+    metrics.serversAndDisks();
+    metrics.cluster.scrub().disks().forEach(metrics::scrub);
+  }
+
+  private void health() {
+    HealthReport health = cluster.health();
+    out.gauge(
+        "health_status",
+        "0 for OK, 1 for WARN, 2 for ERROR.",
+        switch (health.verdict()) {
+          case OK -> 0;
+          case WARN -> 1;
+          case ERROR -> 2;
+        });
+    health.reasons().stream()
+        .collect(
+            Collectors.groupingBy(
+                HealthReason::severity,
+                Collectors.groupingBy(HealthReason::code, Collectors.counting())))
+        .forEach((level, counts) ->
+            out.with("level", level.name())
+                .gauges("health_reasons", "Current health reasons by code.", "code", counts));
+    HealthReport.Tolerance spare = health.tolerance();
+    out.gauges(
+        "tolerated_failures",
+        "Further failures that leave all data readable.",
+        "unit",
+        Map.of(
+            "disk",
+            spare.disks(),
+            "host",
+            spare.hosts(),
+            "domain",
+            spare.domains(),
+            "master",
+            spare.masters()));
+  }
+
+  private void capacity() {
+    MasterReply.Space space = cluster.space();
+    out.gauge("capacity_raw_bytes", "Capacity of the disks in service.", space.rawBytes());
+    out.gauge("capacity_raw_free_bytes", "Free space on those disks.", space.rawFreeBytes());
+    out.gauge("capacity_usable_bytes", "Capacity for data, without parity.", space.usableBytes());
+    out.gauge(
+        "capacity_usable_free_bytes",
+        "Data that still fits under the default policy.",
+        space.usableFreeBytes());
+    out.gauge("data_bytes", "Data in all files; each clone counts.", cluster.status().dataBytes());
+    out.gauge("files", "Number of files.", cluster.status().files());
+    out.gauge("directories", "Number of directories.", cluster.status().directories());
+  }
+
+  private void redundancy() {
+    ClusterStatus.Redundancy chunks = cluster.status().redundancy();
+    out.gauges(
+        "chunks",
+        "Chunks by redundancy.",
+        "state",
+        Map.of(
+            "complete",
+            chunks.whole(),
+            "degraded",
+            chunks.degraded(),
+            "unavailable",
+            chunks.away(),
+            "lost",
+            chunks.lost()));
+    out.gauge("critical_chunks", "Degraded chunks with no redundancy left.", chunks.critical());
+    out.gauge("missing_blocks", "Blocks that are lost or unreachable.", chunks.missingBlocks());
+  }
+
+  private void rebuild() {
+    ClusterStatus.Rebuild rebuild = cluster.status().rebuild();
+    out.gauge("rebuild_pending_bytes", "Bytes still to be rebuilt.", rebuild.pendingBytes());
+    out.gauge("rebuild_running_blocks", "Blocks being rebuilt now.", rebuild.runningBlocks());
+    out.counter("rebuild_bytes", "Bytes rebuilt under this leader.", rebuild.doneBytes());
+    out.gauge(
+        "rebuild_remaining_seconds",
+        "Estimated time left; NaN while unknown.",
+        rebuild.etaMs() < 0 ? Double.NaN : rebuild.etaMs() / 1e3);
+    out.gauge(
+        "move_pending_bytes",
+        "Bytes left in running drains and rebalancing.",
+        cluster.inventory().movement().pendingBytes());
+  }
+
+  private void masters() {
+    List<ClusterStatus.Master> masters = cluster.status().masters();
+    long newest = masters.stream().mapToLong(ClusterStatus.Master::applied).max().orElse(0);
+    for (ClusterStatus.Master master : masters) {
+      Samples member = out.with("master", master.name());
+      member.gauge("raft_member_up", "1 if the master answers the leader.", master.reachable());
+      if (master.applied() >= 0) {
+        member.gauge(
+            "raft_member_lag_entries",
+            "Log entries that the master is behind.",
+            newest - master.applied());
+      }
+    }
+  }
+
+  private void serversAndDisks() {
+    for (Inventory.Server server : cluster.inventory().servers()) {
+      Samples each = out.with("server", server.name());
+      each.gauge("server_up", "1 if the chunk server is in service.", server.state().equals("up"));
+      each.gauge(
+          "server_maintenance", "1 during planned maintenance.", server.maintenanceLeftMs() > 0);
+    }
+    for (ClusterStatus.Disk disk : cluster.status().disks()) {
+      Samples each = disk(disk.id(), disk.server(), disk.path());
+      each.with("state", disk.state()).gauge("disk_state", "1 for the disk's current state.", 1);
+      each.gauge("disk_used_bytes", "Space that Ashlar uses on the disk.", disk.usedBytes());
+      each.gauge("disk_free_bytes", "Space that Ashlar can still use.", disk.freeBytes());
+    }
+  }
+
+  private void scrub(ScrubReply.Disk disk) {
+    ScrubReport report = disk.report();
+    if (report == null) {
+      return;
+    }
+    Samples each = disk(disk.disk(), disk.server(), disk.path());
+    each.gauge("scrub_damaged_blocks", "Damaged blocks that await repair.", report.damagedBlocks());
+    scrubPass(each.with("pass", "checksums"), report.checksums());
+    scrubPass(each.with("pass", "parity"), report.parity());
+  }
+
+  private static void scrubPass(Samples out, ScrubReport.Pass pass) {
+    out.gauge("scrub_overdue", "1 if the pass missed its period.", pass.overdue());
+    long ageMs = Math.max(0, System.currentTimeMillis() - pass.completedMs());
+    out.gauge(
+        "scrub_age_seconds",
+        "Time since the last complete pass; NaN before the first.",
+        pass.completedMs() == 0 ? Double.NaN : ageMs / 1e3);
+  }
+
+  private Samples disk(long id, String server, String path) {
+    return out.with("disk", DiskName.id(id)).with("server", server).with("path", path);
+  }
+}

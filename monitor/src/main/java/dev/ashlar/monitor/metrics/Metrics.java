@@ -1,0 +1,84 @@
+package dev.ashlar.monitor.metrics;
+
+import dev.ashlar.monitor.http.Response;
+import dev.ashlar.protocol.OperationObserver;
+import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
+import io.prometheus.metrics.instrumentation.jvm.JvmGarbageCollectorMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmMemoryMetrics;
+import io.prometheus.metrics.instrumentation.jvm.ProcessMetrics;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.prometheus.metrics.model.snapshots.MetricSnapshots;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+
+/**
+ * All metrics of a process. Only requests are counted as they happen; the rest is read by a scrape.
+ */
+public final class Metrics {
+  private static final List<String> IO_ERRORS = List.of("EIO", "ENOSPC");
+
+  private final PrometheusRegistry registry = new PrometheusRegistry();
+  private final List<Consumer<Samples>> sources = new CopyOnWriteArrayList<>();
+  private final OperationMetrics masters =
+      new OperationMetrics(registry, "master", "master", List.of("INTERNAL"));
+  private final OperationMetrics chunkServers =
+      new OperationMetrics(registry, "chunk_server", "server", List.of("INTERNAL", "CORRUPT"));
+  private final OperationMetrics volumes =
+      new OperationMetrics(registry, "volume", "volume", IO_ERRORS);
+  private final OperationMetrics mounts =
+      new OperationMetrics(registry, "mount", "mountpoint", IO_ERRORS);
+  private boolean hasJvmMetrics;
+
+  public Metrics() {
+    registry.register((MultiCollector) this::collect);
+  }
+
+  public OperationObserver master(String name) {
+    return masters.observer(name);
+  }
+
+  public OperationObserver chunkServer(String name) {
+    return chunkServers.observer(name);
+  }
+
+  public OperationObserver volume(String name) {
+    return volumes.observer(name);
+  }
+
+  public OperationObserver mount(String mountPoint) {
+    return mounts.observer(mountPoint);
+  }
+
+  /** Adds a source that each scrape reads. */
+  public void add(Consumer<Samples> source) {
+    sources.add(source);
+  }
+
+  private MetricSnapshots collect() {
+    Samples samples = new Samples();
+    sources.forEach(source -> source.accept(samples));
+    return samples.build();
+  }
+
+  /** One scrape runs at a time, which bounds the memory for them. */
+  public synchronized Response scrape() {
+    if (!hasJvmMetrics) {
+      hasJvmMetrics = true; // not earlier: loading the management beans would delay the start
+      ProcessMetrics.builder().register(registry);
+      JvmMemoryMetrics.builder().register(registry);
+      JvmGarbageCollectorMetrics.builder().register(registry);
+    }
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    try {
+      PrometheusTextFormatWriter.create().write(text, registry.scrape());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return Response.ok(PrometheusTextFormatWriter.CONTENT_TYPE, text.toByteArray());
+  }
+}

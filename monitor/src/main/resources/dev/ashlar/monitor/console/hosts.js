@@ -1,0 +1,41 @@
+// The map of hosts and disks.
+import { html, svg } from './dom.js';
+import { baseName, bytes, percent, share, sorted } from './format.js';
+import { badge, fillColor, name, tone } from './widgets.js';
+
+/** Groups the servers by machine. */
+export function hostsOf(cluster) {
+  const hosts = [...Map.groupBy(sorted(cluster.servers, 'name'), server => server.host)];
+  return sorted(hosts.map(([host, servers]) => ({
+    name: host,
+    servers,
+    disks: servers.flatMap(server => sorted(server.disks, 'path')),
+  })), 'name');
+}
+
+/** The state of a server or disk, or the mode that an operator has put it in. */
+export const stateOf = item => item.mode === 'active' || item.state === 'failed' ? item.state : item.mode;
+
+export const fillOf = disk => share(disk.usedBytes, disk.usedBytes + disk.freeBytes);
+
+/** Draws a disk as a link. Its state is spelled out, so that color is never the only signal. */
+export function diskTile(disk, attributes, state = stateOf(disk)) {
+  const fill = fillOf(disk);
+  const title = `${disk.server} ${disk.path}: ${state}, ${bytes(disk.usedBytes)} used, ${bytes(disk.freeBytes)} free`;
+  const color = state === 'up' ? fillColor(fill) : tone(state);
+  return html(`a.disk.${color}`, { title, 'aria-label': title, 'data-state': state, ...attributes },
+    svg('svg', svg('rect', { y: `${100 - fill * 100}%`, width: '100%', height: '100%' })),
+    html('strong', state === 'up' ? percent(fill) : state),
+    html('small', baseName(disk.path)));
+}
+
+/** `drawDisk` and `drawFooter` supply the parts that differ between views. */
+export function hostMap(cluster, drawDisk, drawFooter) {
+  return html('div.hosts', hostsOf(cluster).map(host => {
+    const state = host.servers.map(stateOf).find(each => each !== 'up') ?? 'up';
+    return html(`article.host.${host.disks.length > 2 ? 'wide' : ''}`, { 'data-host': host.name },
+      html('header', html('h3', name(host.name)), badge(state)),
+      html('div.disks', host.disks.length > 0 ? host.disks.map(drawDisk) : html('p.muted', 'No disks')),
+      drawFooter(host));
+  }));
+}

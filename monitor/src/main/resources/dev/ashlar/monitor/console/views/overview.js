@@ -1,0 +1,97 @@
+import { chart } from '../chart.js';
+import { html } from '../dom.js';
+import { bytes, duration, number, percent, plural, share } from '../format.js';
+import { diskTile, hostMap, hostsOf } from '../hosts.js';
+import { badge, bar, card, empty, fillBar, link, notice, route, tile } from '../widgets.js';
+import { mastersCard } from './servers.js';
+
+export const title = 'Overview';
+
+const HEADLINES = {
+  OK: 'The cluster is healthy',
+  WARN: 'The cluster serves its data, but needs attention',
+  ERROR: 'Data cannot be read or written',
+};
+
+export function render({ status }) {
+  const { cluster } = status;
+  if (!cluster) return [health(status), mastersCard(status)];
+  return [
+    health(status),
+    html('div.tiles', capacity(cluster), redundancy(cluster.redundancy), tolerance(cluster.mayFail), content(cluster)),
+    map(cluster),
+    html('div.halves', throughput(cluster), rebuild(cluster)),
+  ];
+}
+
+function health({ verdict, reasons, cluster }) {
+  const item = reason => html('li',
+    badge(reason.severity, reason.code),
+    html('div', html('p', reason.message), html('p.muted', reason.remedy)));
+  return notice(verdict, cluster ? HEADLINES[verdict] : 'This master cannot reach a leader',
+    reasons.length > 0 && html('ul.reasons', reasons.map(item)));
+}
+
+function capacity({ space }) {
+  const used = space.usableBytes - space.usableFreeBytes;
+  return tile('Usable capacity', `${bytes(space.usableFreeBytes)} free`,
+    fillBar(share(used, space.usableBytes)),
+    html('p.muted', `${bytes(used)} of ${bytes(space.usableBytes)} used`));
+}
+
+function redundancy({ chunks, whole, degraded, away, lost }) {
+  if (chunks === 0) return tile('Redundancy', 'No data yet', bar('No data'));
+  const problems = Object.entries({ degraded, unavailable: away, lost })
+    .filter(([, count]) => count > 0)
+    .map(([state, count]) => `${number(count)} ${state}`);
+  const summary = `${plural(chunks, 'chunk')}, ${problems.join(', ') || 'none degraded'}`;
+  return tile('Redundancy', `${percent(whole / chunks)} complete`,
+    bar(summary, [whole / chunks, 'ok'], [degraded / chunks, 'warn'], [(away + lost) / chunks, 'error']),
+    html('p.muted', summary));
+}
+
+function tolerance({ disks, hosts, masters }) {
+  return tile('May still fail', `${plural(disks, 'disk')} or ${plural(hosts, 'host')}`,
+    html('p.muted', `and ${plural(masters, 'master')}`),
+    html('p', link('what-if', {}, 'Try a failure')));
+}
+
+function content({ dataBytes, files, space }) {
+  return tile('Data', bytes(dataBytes),
+    html('p.muted', `in ${plural(files, 'file')}`),
+    html('p.muted', `Default policy ${space.policy}`));
+}
+
+function map(cluster) {
+  const hosts = hostsOf(cluster);
+  if (hosts.length === 0) {
+    return card('Hosts and disks', '',
+      empty('No chunk servers', 'Start one with ', html('code', 'ashlar chunk-server'), '.'));
+  }
+  const disks = hosts.flatMap(host => host.disks);
+  return card('Hosts and disks', `${plural(disks.length, 'disk')}, ${bytes(cluster.space.rawBytes)} raw in service`,
+    hostMap(cluster,
+      disk => diskTile(disk, { href: route('servers', { server: disk.server }) }),
+      host => link('what-if', host.servers.map(server => ['server', server.name]), 'What if I lose it?')));
+}
+
+function throughput({ history }) {
+  return card('Client throughput', 'at the chunk servers, with parity', chart(history, [
+    { label: 'Read', field: 'readRate', color: 'accent' },
+    { label: 'Write', field: 'writeRate', color: 'second' },
+  ]));
+}
+
+function rebuild(cluster) {
+  return card('Rebuild', rebuildProgress(cluster),
+    chart(cluster.history, [{ label: 'Rebuild', field: 'rebuildRate', color: 'ok' }]));
+}
+
+function rebuildProgress({ rebuild: { pendingBytes, etaMs }, movement, redundancy: { missingBlocks } }) {
+  if (pendingBytes > 0) {
+    const timeLeft = etaMs < 0 ? 'time left unknown' : `about ${duration(etaMs)} left`;
+    return [`${bytes(pendingBytes)} to go, `, html('strong', timeLeft)];
+  }
+  if (missingBlocks > 0) return `${plural(missingBlocks, 'block')} missing, waiting for servers or disks`;
+  return movement.pendingBytes > 0 ? `${bytes(movement.pendingBytes)} to drain or rebalance` : 'nothing to rebuild';
+}

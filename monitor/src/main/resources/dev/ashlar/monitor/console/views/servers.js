@@ -1,0 +1,67 @@
+import { html } from '../dom.js';
+import { bytes, date, duration, number, rate, sorted } from '../format.js';
+import { fillOf, stateOf } from '../hosts.js';
+import { badge, card, empty, fillBar, link, name, pager, table } from '../widgets.js';
+
+export const title = 'Servers';
+
+const SERVERS_PER_PAGE = 50;
+
+export function render({ status, parameters }) {
+  if (!status.cluster) {
+    return [mastersCard(status), card('Chunk servers', '', empty('No leader', 'Only the leader knows their state.'))];
+  }
+  const only = parameters.get('server');
+  const all = sorted(status.cluster.servers, 'name').filter(server => !only || server.name === only);
+  const start = Number(parameters.get('start')) || 0;
+  const end = start + SERVERS_PER_PAGE;
+  const servers = all.slice(start, end);
+  return [
+    !only && mastersCard(status),
+    card('Chunk servers', only && link('servers', {}, 'Show all'),
+      servers.length > 0 ? serverTable(servers) : empty('No chunk servers'),
+      pager('servers', parameters, 'start', end < all.length ? end : null)),
+    servers.length > 0 && card('Disks', '', diskTable(servers.flatMap(server => sorted(server.disks, 'path')))),
+  ];
+}
+
+export function mastersCard({ masters, term, cluster }) {
+  function role(master) {
+    if (!master.reachable) return badge('unreachable');
+    if (!cluster) return badge('up', 'running');
+    return badge(master.leader ? 'leader' : 'follower');
+  }
+  return card('Masters', `Raft term ${term}`, table('Masters', sorted(masters, 'name'), [
+    ['Name', master => name(master.name)],
+    ['State', role],
+    ['Client address', master => master.clientAddress],
+    ['Raft address', master => master.raftAddress],
+    ['Log index', master => master.applied < 0 ? '–' : number(master.applied), 'number'],
+  ]));
+}
+
+function serverTable(servers) {
+  const silence = server => ['suspect', 'down'].includes(server.state) && ` silent for ${duration(server.silentMs)}`;
+  return table('Chunk servers', servers, [
+    ['Name', server => link('servers', { server: server.name }, name(server.name))],
+    ['State', server => [badge(stateOf(server)), silence(server)]],
+    ['Address', server => server.address],
+    ['Failure domain', server => name(server.domain)],
+    ['Read', server => rate(server.readRate), 'number'],
+    ['Write', server => rate(server.writeRate), 'number'],
+  ]);
+}
+
+function diskTable(disks) {
+  return table('Disks', disks, [
+    ['Server', disk => name(disk.server)],
+    ['Path', disk => [name(disk.path), disk.note && html('p.muted', disk.note)], 'wrap'],
+    ['Id', disk => disk.id && html('code', { title: disk.id }, disk.id.slice(0, 8))],
+    ['State', disk => badge(stateOf(disk))],
+    ['Fill', disk => fillBar(fillOf(disk))],
+    ['Used', disk => bytes(disk.usedBytes), 'number'],
+    ['Free', disk => bytes(disk.freeBytes), 'number'],
+    ['Blocks', disk => number(disk.blocks), 'number'],
+    ['Last scrub', disk => disk.scrubbedMs > 0 ? date(disk.scrubbedMs) : '–'],
+  ]);
+}

@@ -1,0 +1,84 @@
+import { get } from '../api.js';
+import { html } from '../dom.js';
+import { plural } from '../format.js';
+import { diskTile, hostMap } from '../hosts.js';
+import { badge, card, empty, link, name, notice, route, table } from '../widgets.js';
+
+export const title = 'What if';
+export const keepsFocus = true;
+export const load = parameters => parameters.size > 0 ? get('risk', parameters) : null;
+
+const VOLUME_PATH = /^\/\.volumes\/([^./][^/]*)$/;
+
+export function render({ status: { cluster }, data, error, parameters }) {
+  if (!cluster) return card('What if', '', empty('No leader', 'The analysis needs a majority of the masters.'));
+  return [
+    card('What if I lose…', parameters.size > 0 && link('what-if', {}, 'Clear the selection'),
+      html('p.muted', 'Select hosts or single disks. They are assumed to fail at once, on top of current failures. ',
+        'Nothing in the cluster is changed.'),
+      domains(cluster, parameters),
+      hostMap(cluster, disk => diskToggle(disk, parameters), host => toggle(host.servers, 'this host', parameters))),
+    html('div.stack', { 'aria-live': 'polite' },
+      error ? notice('ERROR', 'The analysis failed', html('p', error.message))
+        : parameters.size > 0 && (data ? outcome(data) : empty('Checking…'))),
+  ];
+}
+
+/** The route with these values removed if all are selected, and otherwise added. */
+function toggled(parameters, key, values) {
+  const others = [...parameters].filter(([kind, value]) => kind !== key || !values.includes(value));
+  const selected = values.every(value => parameters.has(key, value));
+  return { selected, href: route('what-if', selected ? others : [...others, ...values.map(value => [key, value])]) };
+}
+
+function toggle(servers, label, parameters) {
+  const { selected, href } = toggled(parameters, 'server', servers.map(server => server.name));
+  return html(`a.button.${selected ? 'selected' : ''}`, { href }, selected ? 'Keep ' : 'Lose ', label);
+}
+
+function diskToggle(disk, parameters) {
+  if (parameters.has('server', disk.server)) return diskTile(disk, {}, 'lost');
+  const { selected, href } = toggled(parameters, 'disk', [disk.id]);
+  return diskTile(disk, { href: disk.id && href }, selected ? 'lost' : undefined);
+}
+
+/** Buttons for the failure domains that span several hosts. */
+function domains(cluster, parameters) {
+  const wide = [...Map.groupBy(cluster.servers, server => server.domain)]
+    .filter(([, servers]) => servers.some(server => server.host !== servers[0].host));
+  return wide.length > 0 && html('p.legend', wide.map(([domain, servers]) => toggle(servers, name(domain), parameters)));
+}
+
+function outcome(risk) {
+  const { files, complete, writable, lostMasters, quorum } = risk;
+  const [state, headline] = verdict(risk);
+  return [
+    notice(state, headline,
+      html('p', `Without ${plural(risk.disks, 'disk')}, `,
+        writable ? 'enough disks would remain for writes.' : 'too few disks with free space would remain for writes.'),
+      lostMasters.length > 0 && html('p', name(lostMasters.join(', ')), ' would be lost as well; the masters would ',
+        quorum ? 'keep their majority.' : 'have no majority.'),
+      !complete && html('p', 'The analysis stopped early. For the full list, run ', html('code', 'ashlar risk'), '.')),
+    files.length > 0 && card('Affected files and volumes', '', table('Affected files and volumes', files, [
+      ['Name', fileLink, 'wrap'],
+      ['Kind', ({ path }) => VOLUME_PATH.test(path) ? 'volume' : 'file'],
+      ['Now', file => file.alreadyUnreadable ? badge('ERROR', 'already unreadable') : badge('OK', 'readable')],
+    ])),
+  ];
+}
+
+function verdict({ files, complete, writable, quorum }) {
+  if (files.length > 0) {
+    const volumes = files.filter(({ path }) => VOLUME_PATH.test(path)).length;
+    const affected = `${plural(files.length - volumes, 'file')} and ${plural(volumes, 'volume')}`;
+    return ['ERROR', `${complete ? '' : 'At least '}${affected} would be unreadable`];
+  }
+  if (!quorum) return ['ERROR', 'The cluster would stop: too few masters'];
+  if (!complete) return ['WARN', 'No affected file found so far'];
+  return writable ? ['OK', 'All data would stay readable'] : ['WARN', 'All data would stay readable, but writes would stop'];
+}
+
+function fileLink({ path }) {
+  const label = name(path.replace(VOLUME_PATH, '$1'));
+  return path.startsWith('/') ? link('files', { path }, label) : label;
+}
