@@ -48,8 +48,16 @@ spec:
             - --masters=$(ASHLAR_CLUSTER)
             - --disk=/data/disk1
             - --disk=/data/disk2
-          readinessProbe:
-            tcpSocket: {port: 7430}
+            - --http=0.0.0.0:7439
+          ports:
+            - {name: http, containerPort: 7439}
+          readinessProbe:  # with --credentials, add 'scheme: HTTPS' to both probes
+            httpGet: {path: /readyz, port: http}
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            timeoutSeconds: 5
+            failureThreshold: 12
           resources:
             requests: {cpu: 500m, memory: 2Gi}
           volumeMounts:

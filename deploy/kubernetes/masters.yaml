@@ -50,8 +50,16 @@ spec:
             - --client=$(POD).master:7420
             - --raft=$(POD).master:7425
             - --peers=master-0=master-0.master:7425/master-0.master:7420,master-1=master-1.master:7425/master-1.master:7420,master-2=master-2.master:7425/master-2.master:7420
-          readinessProbe:
-            tcpSocket: {port: 7420}
+            - --http=0.0.0.0:7429
+          ports:
+            - {name: http, containerPort: 7429}
+          readinessProbe:  # with --credentials, add 'scheme: HTTPS' to both probes
+            httpGet: {path: /readyz, port: http}
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            timeoutSeconds: 5
+            failureThreshold: 12
           resources:
             requests: {cpu: 500m, memory: 2Gi}
           volumeMounts:

@@ -124,6 +124,15 @@ class LayeringTest {
       never("dev.ashlar.volume.[log|map|engine]..", CLIENT, CLI, "java.net..", "java.nio.file..");
 
   @ArchTest
+  static final ArchRule ONLY_THE_MONITOR_USES_HTTP_AND_PROMETHEUS =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideOutsideOfPackage("dev.ashlar.monitor..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("io.prometheus..", "io.netty.handler.codec.http..");
+
+  @ArchTest
   static final ArchRule NO_CYCLES = slices().matching("dev.ashlar.(*)..").should().beFreeOfCycles();
 
   private static ArchRule never(String from, String... to) {

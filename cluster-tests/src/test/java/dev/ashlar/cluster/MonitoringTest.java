@@ -1,0 +1,343 @@
+package dev.ashlar.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import dev.ashlar.cli.Json;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.torture.Await;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Metrics, probes and the console of real processes. The last tests kill parts of the cluster. */
+@Tag("extended")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class MonitoringTest {
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Path DEPLOY = Path.of("..", "deploy");
+  private static final String MARKUP = "<img src=x onerror=document.title=1> \"&amp;' #?%+";
+  private static final int MASTERS = 3;
+  private static final int SERVERS = 3;
+  private static final int NBD = MASTERS + SERVERS;
+  private static final int MOUNT = NBD + 1;
+
+  @TempDir static Path dir;
+  private static HttpClient http;
+  private static LocalCluster cluster;
+  private static Browser browser;
+  private static int firstPort;
+  private static int follower;
+
+  @BeforeAll
+  static void start() throws Exception {
+    firstPort = LocalCluster.freePorts();
+    cluster =
+        LocalCluster.start(MASTERS, SERVERS, "rs-2-1", "--http", address(0), "--down-after", "6s");
+    http = HttpClient.newHttpClient();
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      try (FileWriter writer = fs.stage("/" + MARKUP, StageOptions.DEFAULT)) {
+        writer.write(ByteBuffer.wrap("x".repeat(1 << 20).getBytes(UTF_8)));
+        writer.commit();
+      }
+      long many = fs.mkdirs("/many", 0755).inode();
+      for (int i = 100; i < 205; i++) {
+        fs.mknod(many, "f" + i, 0644, "");
+      }
+      new Volumes(fs, RealWorld.INSTANCE, "test", LIMIT)
+          .create(VolumeName.parse("db"), 64 << 20, "");
+      follower = fs.status().leader().equals("master-1") ? 1 : 0;
+    }
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    try (var _ = cluster;
+        var _ = http;
+        var _ = browser) {
+      browser = null;
+    }
+  }
+
+  private static String address(int process) {
+    return "127.0.0.1:" + (firstPort + process);
+  }
+
+  private static HttpResponse<String> get(int process, String path) throws Exception {
+    return http.send(
+        HttpRequest.newBuilder(URI.create("http://" + address(process) + path))
+            .timeout(LIMIT)
+            .build(),
+        HttpResponse.BodyHandlers.ofString());
+  }
+
+  private static void awaitReadiness(int process, int status) {
+    Await.until(
+        "/readyz of process " + process + " is " + status,
+        LIMIT,
+        () -> get(process, "/readyz").statusCode() == status);
+  }
+
+  private static void open(String view) throws Exception {
+    if (browser == null) {
+      browser = new Browser(dir.resolve("profile"));
+    }
+    browser.open("http://" + address(follower) + "/#" + view);
+  }
+
+  private static void run(String... command) {
+    Shell.run(LIMIT, List.of(command)).mustSucceed();
+  }
+
+  private static Process startGateway(int process, String... arguments) throws IOException {
+    List<String> command = Shell.command(arguments);
+    command.addAll(List.of("--cluster", cluster.address(), "--http", address(process)));
+    return new ProcessBuilder(command)
+        .redirectErrorStream(true)
+        .redirectOutput(dir.resolve(arguments[0] + ".log").toFile())
+        .start();
+  }
+
+  @Test
+  @Order(1)
+  void alertRulesPassTheirTests() {
+    String promtool = Browser.program("promtool");
+    run(promtool, "check", "config", DEPLOY + "/prometheus/prometheus.yaml");
+    run(promtool, "test", "rules", DEPLOY + "/prometheus/alerts-test.yaml");
+  }
+
+  @Test
+  @Order(2)
+  void dashboardQueriesAreValid() throws IOException {
+    List<Map<String, String>> rules = new ArrayList<>();
+    try (JsonParser json =
+        new JsonFactory().createParser(DEPLOY.resolve("grafana/ashlar.json").toFile())) {
+      while (json.nextToken() != null) {
+        if ("expr".equals(json.currentName())) {
+          rules.add(
+              Map.of(
+                  "record",
+                  "panel" + rules.size(),
+                  "expr",
+                  json.nextTextValue().replace("$__rate_interval", "1m")));
+        }
+      }
+    }
+    assertFalse(rules.isEmpty());
+    Path file =
+        Files.writeString(
+            dir.resolve("panels.yaml"),
+            Json.pretty(Map.of("groups", List.of(Map.of("name", "panels", "rules", rules)))));
+    run(Browser.program("promtool"), "check", "rules", file.toString());
+  }
+
+  @Test
+  @Order(3)
+  void namesStayTextAndBlocksAreLocated() throws Exception {
+    open("files");
+    browser.awaitText(".entry.file", MARKUP);
+    assertEquals(0, browser.count("main img"));
+    browser.enter(".entry.file", "");
+    browser.awaitText("thead", "server-3");
+    browser.awaitText(".trail", MARKUP);
+    assertEquals(
+        List.of(2, 1, 0),
+        List.of(
+            browser.count(".block.accent"),
+            browser.count(".block.second"),
+            browser.count("main img")));
+  }
+
+  @Test
+  @Order(4)
+  void largeDirectoriesArePaged() throws Exception {
+    open("files?path=/many");
+    browser.awaitText(".entry", "f100");
+    assertEquals(100, browser.count(".entry"));
+    browser.enter("[rel=next]", "");
+    browser.awaitText(".entry", "f200");
+    assertEquals(5, browser.count(".entry"));
+    browser.enter("input", "f15");
+    browser.awaitText(".entry", "f150");
+    open("files?path=/absent");
+    browser.awaitText("main", "Cannot show this path");
+  }
+
+  @Test
+  @Order(5)
+  void volumesAndLossesAreShown() throws Exception {
+    open("volumes");
+    browser.awaitText("tbody", "64 MiB");
+    open("what-if");
+    browser.enter("[data-host=server-1] .button", "");
+    browser.awaitText(".notice", "All data would stay readable, but writes would stop");
+    browser.enter("[data-host=server-2] .disk", "");
+    browser.awaitText("tbody", MARKUP);
+    assertEquals(404, get(follower, "/api/risk?server=typo").statusCode());
+  }
+
+  @Test
+  @Order(6)
+  void contentPolicyAndHostCheckApply() throws Exception {
+    open("overview");
+    assertEquals(
+        "script-src-elem",
+        browser.evaluate(
+            """
+            new Promise(resolve => {
+              addEventListener('securitypolicyviolation', event => resolve(event.effectiveDirective));
+              import('data:text/javascript,').then(() => resolve('allowed'), () => {});
+            })\
+            """));
+    for (String path : List.of("/", "/api/files", "/metrics")) {
+      browser.open("http://unknown.test:" + firstPort + path);
+      browser.awaitText("body", "Unknown Host header");
+    }
+    assertEquals(404, get(follower, "/Console.class").statusCode());
+  }
+
+  @Test
+  @Order(7)
+  void metricsAreValidAndCoverRulesDashboardAndManual() throws Exception {
+    assumeTrue(
+        Files.isWritable(Path.of("/dev/fuse")) || "true".equals(System.getenv("CI")),
+        "needs /dev/fuse");
+    String nbdcopy = Browser.program("nbdcopy");
+    Path mountPoint = Files.createDirectory(dir.resolve("mnt"));
+    Path data = Files.writeString(dir.resolve("data"), "y".repeat(1 << 20));
+    List<Process> gateways =
+        List.of(
+            startGateway(NBD, "nbd", "--socket", dir + "/nbd"),
+            startGateway(MOUNT, "mount", mountPoint.toString(), "--foreground"));
+    try {
+      IntStream.rangeClosed(0, MOUNT).forEach(process -> awaitReadiness(process, 200));
+      run(nbdcopy, "--flush", data.toString(), "nbd+unix:///db?socket=" + dir + "/nbd");
+      Await.until(
+          "writes appear in the chart",
+          LIMIT,
+          () -> {
+            Files.write(mountPoint.resolve("copy"), Files.readAllBytes(data));
+            return get(follower, "/api/status")
+                .body()
+                .matches(".*\"history\":.*\"writeRate\":[1-9].*");
+          });
+      List<String> samples = scrapeAll();
+      assertTrue(
+          samples.contains(
+              "ashlar_volume_bytes_total{operation=\"write\",volume=\"db\"} 1048576.0"));
+      assertEquals(
+          1,
+          Collections.frequency(samples, "ashlar_tolerated_failures{unit=\"master\"} 1.0"),
+          "only the leader exports it");
+      for (String file :
+          List.of("prometheus/alerts.yaml", "grafana/ashlar.json", "../docs/MONITORING.md")) {
+        assertEquals(Set.of(), unknownMetrics(DEPLOY.resolve(file), samples), file);
+      }
+    } finally {
+      gateways.forEach(Process::destroy);
+      for (Process gateway : gateways) {
+        if (!gateway.waitFor(LIMIT)) {
+          gateway.destroyForcibly();
+        }
+      }
+    }
+  }
+
+  private static List<String> scrapeAll() throws Exception {
+    List<String> samples = new ArrayList<>();
+    for (int process = 0; process <= MOUNT; process++) {
+      Path text = Files.writeString(dir.resolve("metrics"), get(process, "/metrics").body());
+      run(
+          "sh",
+          "-c",
+          "\"$0\" check metrics < \"$1\"",
+          Browser.program("promtool"),
+          text.toString());
+      samples.addAll(Files.readAllLines(text));
+    }
+    return samples;
+  }
+
+  private static Set<String> unknownMetrics(Path file, List<String> samples) throws IOException {
+    Set<String> names =
+        Pattern.compile("\\b(ashlar|process)_[a-z_]+")
+            .matcher(Files.readString(file))
+            .results()
+            .map(match -> match.group())
+            .collect(Collectors.toCollection(TreeSet::new));
+    assertFalse(names.isEmpty());
+    samples.forEach(line -> names.remove(line.replace("# TYPE ", "").replaceFirst("[{ ].*", "")));
+    names.remove("ashlar_health_reasons"); // checked below, once there is a reason
+    names.remove("ashlar_certificate_expiry_timestamp_seconds"); // checked by SecureConsoleTest
+    return names;
+  }
+
+  @Test
+  @Order(8)
+  void openPageShowsKilledServer() throws Exception {
+    open("overview");
+    browser.awaitText(".notice", "The cluster is healthy");
+    cluster.kill("server-2");
+    browser.awaitText("[data-host=server-2] .disk", "down");
+    browser.awaitText(".reasons", "SERVER_DOWN");
+    assertEquals(2, browser.count(".disk[data-state=up]"));
+    String metrics =
+        get(0, "/metrics").body() + get(1, "/metrics").body() + get(2, "/metrics").body();
+    assertTrue(metrics.contains("ashlar_health_reasons{code=\"SERVER_DOWN\",level=\"WARN\"} 1.0"));
+    assertTrue(metrics.contains("ashlar_server_up{server=\"server-2\"} 0.0"));
+  }
+
+  @Test
+  @Order(9)
+  void lastMasterExplainsTheLostQuorum() throws Exception {
+    open("overview");
+    IntStream.range(0, MASTERS)
+        .filter(i -> i != follower)
+        .forEach(i -> cluster.kill("master-" + (i + 1)));
+    assertEquals("http://" + address(follower) + "/\n", cluster.run("console").mustSucceed().out());
+    browser.awaitText(".reasons", "Only 1 of 3 masters");
+    for (int process : List.of(follower, MASTERS)) {
+      awaitReadiness(process, 503);
+      assertEquals(200, get(process, "/healthz").statusCode());
+    }
+    open("files");
+    browser.awaitText(".notice", "may be out of date");
+    browser.awaitText("tbody", MARKUP);
+    cluster.kill("master-" + (follower + 1));
+    browser.awaitText("#connection", "does not answer");
+  }
+}

@@ -1,0 +1,165 @@
+# promtool test rules alerts-test.yaml
+# Each input is healthy for 30 minutes, then faulty.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ashlar", instance="h1"}', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: AshlarTargetDown, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarTargetDown
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ashlar, instance: h1}
+            exp_annotations:
+              summary: "h1 cannot be scraped. Check the process and its --http port."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_raft_leader{instance="h1", master="m1"}', values: 1x30 0x30}
+      - {series: 'ashlar_raft_leader{instance="h2", master="m2"}', values: 0x30 0x30}
+    alert_rule_test:
+      - {alertname: AshlarNoLeader, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarNoLeader
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "No master leads. Start a majority of the masters."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_raft_leader{master="m1"}', values: 1x30 1x30}
+      - {series: 'ashlar_health_status', values: 0x30 stale}
+    alert_rule_test:
+      - {alertname: AshlarClusterMetricsMissing, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarClusterMetricsMissing
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical, master: m1}
+            exp_annotations:
+              summary: "The leader exports no cluster metrics, so most alerts cannot fire. Check its log."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_raft_term', values: 1x30 1+1x30}
+    alert_rule_test:
+      - {alertname: AshlarFrequentElections, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarFrequentElections
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "The masters keep electing. Check their disks and network."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_raft_member_up{master="m2"}', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: AshlarMasterDown, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarMasterDown
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, master: m2}
+            exp_annotations:
+              summary: "Master m2 does not answer the leader."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_health_reasons{level="ERROR", code="DATA_LOST"}', values: _x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarHealthError, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarHealthError
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical, level: ERROR, code: DATA_LOST}
+            exp_annotations:
+              summary: "Health is ERROR (DATA_LOST). Run 'ashlar health'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_health_reasons{level="WARN", code="DISK_FAILED"}', values: _x30 1x30}
+      - {series: 'ashlar_health_reasons{level="WARN", code="SERVER_IN_MAINTENANCE"}', values: 1x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarHealthWarning, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarHealthWarning
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, level: WARN, code: DISK_FAILED}
+            exp_annotations:
+              summary: "Health is WARN (DISK_FAILED). Run 'ashlar health'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_critical_chunks', values: 0x30 3x30}
+    alert_rule_test:
+      - {alertname: AshlarNoRedundancyLeft, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarNoRedundancyLeft
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "One more failure would make data unreadable. Bring servers back or add disks."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_server_up{server="s1"}', values: 1x30 0x30}
+      - {series: 'ashlar_server_up{server="s2"}', values: 0x30 0x30}
+      - {series: 'ashlar_server_maintenance{server="s2"}', values: 1x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarServerDown, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarServerDown
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, server: s1}
+            exp_annotations:
+              summary: "Chunk server s1 is out of service."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_capacity_usable_free_bytes', values: 16x30 14x30}
+      - {series: 'ashlar_capacity_usable_bytes', values: 100x30 100x30}
+    alert_rule_test:
+      - {alertname: AshlarCapacityLow, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarCapacityLow
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Less than 15% of the usable capacity is free. Add disks or delete data."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_scrub_damaged_blocks{server="s1", path="/d1"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarDamagedBlocks, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarDamagedBlocks
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, server: s1, path: /d1}
+            exp_annotations:
+              summary: "The scrub found damage on s1 /d1. Check the drive."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_volume_errors_total{volume="db", code="EIO"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: AshlarVolumeErrors, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarVolumeErrors
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical, volume: db, code: EIO}
+            exp_annotations:
+              summary: "Requests to volume db fail with EIO."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_mount_errors_total{mountpoint="/mnt", code="EIO"}', values: 0x30 1+1x30}
+      - {series: 'ashlar_mount_errors_total{mountpoint="/mnt", code="other"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: AshlarMountErrors, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarMountErrors
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical, mountpoint: /mnt, code: EIO}
+            exp_annotations:
+              summary: "Requests to /mnt fail with EIO."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_certificate_expiry_timestamp_seconds{instance="h1"}', values: 1212000x30 1212000x30}
+    alert_rule_test:
+      - {alertname: AshlarCertificateExpiring, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarCertificateExpiring
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: h1}
+            exp_annotations:
+              summary: "The certificate of h1 expires within 14 days. Run 'ashlar security renew'."

@@ -1,0 +1,15 @@
+# Scrapes three hosts that each run a master and a chunk server. Use one job per cluster, named ashlar or ashlar-NAME.
+global:
+  scrape_interval: 15s
+rule_files: [alerts.yaml]
+scrape_configs:
+  - job_name: ashlar
+    static_configs:
+      - targets: [host1.example.com:7429, host2.example.com:7429, host3.example.com:7429]
+      - targets: [host1.example.com:7439, host2.example.com:7439, host3.example.com:7439]
+    # For a secure cluster, with a directory from 'ashlar security issue':
+    # scheme: https
+    # tls_config:
+    #   ca_file: /etc/prometheus/ashlar/ca.pem
+    #   cert_file: /etc/prometheus/ashlar/cert.pem
+    #   key_file: /etc/prometheus/ashlar/key.pem
