@@ -34,6 +34,7 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
@@ -245,6 +246,35 @@ class AccessControlTest {
       fs.append(log, ByteBuffer.wrap(packed(2)));
       fs.fsync(log);
       assertArrayEquals(packed(2), get(late, "/tmp/log"));
+    }
+  }
+
+  @Test
+  void aReadOnlyReaderSeesTheJournaledWritesOfALimitedWriter() throws Exception {
+    Credentials credentials = cluster.issue(user("journal").withPath("/tmp"));
+    try (AshlarFileSystem fs = cluster.connect(credentials);
+        AshlarFileSystem reader = cluster.connect(cluster.issue(user("tail").withReadOnly(true)));
+        FileHandle file = fs.create(fs.resolve("/tmp").attr().inode(), "wal", 0600, true, "");
+        RpcClient masters = new RpcClient("test", Role.MASTER, credentials)) {
+      ByteArrayOutputStream written = new ByteArrayOutputStream();
+      InProcessCluster.await(
+          "a journal",
+          () -> {
+            byte[] record = bytes(written.size(), 100);
+            written.writeBytes(record);
+            fs.append(file, ByteBuffer.wrap(record));
+            fs.force(file);
+            return run(admin.credentials(), "journal list").contains("/tmp/wal");
+          });
+      assertArrayEquals(written.toByteArray(), get(reader, "/tmp/wal"));
+      denied("read-only client 'tail'", () -> reader.truncate(file.inode(), 0));
+      Message onDirectory =
+          new MasterRequest.Submit(
+              1, 1, 1, new JournalCommand.OpenJournal(Attr.ROOT, 1, 0, 0, new long[0]));
+      assertTrue(
+          failure(() ->
+                  masters.call(cluster.addresses().get(cluster.leader() - 1), onDirectory, LIMIT))
+              .contains("only a file"));
     }
   }
 

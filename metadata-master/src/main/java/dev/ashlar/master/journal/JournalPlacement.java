@@ -12,7 +12,9 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.JournalCommand;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -35,7 +37,12 @@ record JournalPlacement(Metadata metadata, ClusterView view, GroupChooser choose
    * chunk too.
    */
   JournalCommand.OpenJournal place(JournalCommand.OpenJournal m) throws AshlarException {
-    Policy policy = Policy.parse(metadata.read(txn -> new Queries(txn).attr(m.inode())).policy());
+    Attr file = metadata.read(txn -> new Queries(txn).attr(m.inode()));
+    if (file.type() != FileType.FILE) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "inode " + m.inode() + ": only a file can have a journal");
+    }
+    Policy policy = Policy.parse(file.policy());
     long id = choose(policy, false);
     GroupRow group = Objects.requireNonNull(metadata.read(txn -> new Tables(txn).group(id)));
     Topology topology = metadata.topology();

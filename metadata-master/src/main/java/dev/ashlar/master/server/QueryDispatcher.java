@@ -1,0 +1,163 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.state.Queries;
+import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.StaleRequest;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes each query to the service that answers it. {@link Front} has authorized it and chosen the
+ * thread.
+ */
+record QueryDispatcher(Introductions introductions) {
+  /** How often a file may be replaced, or moved to another pack, while its place is told. */
+  private static final int LAYOUT_TRIES = 3;
+
+  Message answer(MasterRequest request, Node node, Leader leader) throws AshlarException {
+    return switch (request) {
+      case JournalRequest j -> leader.journals().answer(j);
+      case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
+      case MonitorRequest.GetActivity _ -> leader.health().activity();
+      case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
+      case MasterRequest.BlockDigests d -> leader.reports().compare(d);
+      case MasterRequest.BlockReport b -> leader.reports().judge(b);
+      case MasterRequest.KeepAlive k -> keepAlive(k, node, leader);
+      case MasterRequest.Join j ->
+          introductions.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
+      case RecoveryRequest.GetState _ -> leader.rollback().state();
+      case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
+      case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
+      case RecoveryRequest.ReadBackup b -> node.backups().read(b);
+      case ScrubRequest s ->
+          node.metadata().read(txn -> leader.scrubs().answer(s, txn, leader.tokens()));
+      case MasterRequest.GetToken _ ->
+          new MasterReply.TokenReply(
+              leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));
+      case MasterRequest.GetInventory _ ->
+          new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
+      case MasterRequest.StatFs _ -> node.metadata().reload().space(leader.view());
+      case MasterRequest.GetLayout l -> layout(l, node, leader);
+      case MasterRequest.Open o -> open(o, node, leader);
+      case MasterRequest.Content c ->
+          leader
+              .content()
+              .answer(c, leader.view(), leader.tokens(), node.administration()::supportedLevel);
+      default -> node.metadata().read(txn -> query(request, txn, leader.view(), leader.tokens()));
+    };
+  }
+
+  /**
+   * A file that replaces another never leaves its name without one: what is gone when it is looked
+   * at has a successor.
+   */
+  private static MasterReply open(MasterRequest.Open o, Node node, Leader leader)
+      throws AshlarException {
+    for (int tries = 1; ; tries++) {
+      long inode =
+          node.metadata()
+              .read(txn -> new Queries(txn).resolve(o.path(), o.followLast()))
+              .attr()
+              .inode();
+      try {
+        return layout(new MasterRequest.GetLayout(inode, 0, o.count(), o.client()), node, leader);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.NOT_FOUND || tries == LAYOUT_TRIES) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private static MasterReply layout(MasterRequest.GetLayout l, Node node, Leader leader)
+      throws AshlarException {
+    pin(l.client(), l.inode(), leader);
+    for (int i = 0; i < LAYOUT_TRIES; i++) {
+      MasterReply.Layout layout =
+          node.metadata()
+              .read(txn ->
+                  new Queries(txn)
+                      .layout(l.inode(), l.first(), l.count(), leader.view(), leader.tokens()));
+      if (l.client() == 0 || layout.slice() == null) {
+        return layout;
+      }
+      // A pack that is there once it is pinned is not deleted before the reader is done with it.
+      long pack = layout.slice().pack().inode();
+      pin(l.client(), pack, leader);
+      if (node.metadata().read(txn -> new Queries(txn).exists(pack))) {
+        return layout;
+      }
+    }
+    throw new AshlarException(
+        ErrorCode.RETRY, "The bytes of inode " + l.inode() + " are being moved");
+  }
+
+  private static void pin(long client, long inode, Leader leader) {
+    if (client != 0) {
+      leader.leases().look(client, inode);
+    }
+  }
+
+  private static MasterReply keepAlive(MasterRequest.KeepAlive k, Node node, Leader leader) {
+    long[] lost = node.metadata().read(txn -> new Queries(txn).lostEpochs(k.client(), k.epochs()));
+    Arrays.sort(lost);
+    long[] kept = Arrays.stream(k.epochs()).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray();
+    leader.leases().renew(k.client(), kept, k.pins(), k.agesMs());
+    return new MasterReply.Alive(lost);
+  }
+
+  private static MasterReply query(
+      MasterRequest request, ReadTxn txn, ClusterView view, Tokens tokens) throws AshlarException {
+    Queries q = new Queries(txn);
+    return switch (request) {
+      case MasterRequest.GetXattr m -> new MasterReply.Bytes(q.xattr(m.inode(), m.name()));
+      case MasterRequest.ListXattrs m -> new MasterReply.Names(q.xattrs(m.inode()));
+      case MasterRequest.ListPacks m -> q.packs(m.after(), m.limit());
+      case MasterRequest.GetPack m -> q.packFiles(m.inode());
+      case MasterRequest.ScanFiles m -> q.scanFiles(m, view, tokens);
+      case MasterRequest.ExplainBlocks m -> q.explain(m.disk(), m.blocks());
+      default -> nameQuery(request, q);
+    };
+  }
+
+  static MasterReply staleQuery(StaleRequest request, ReadTxn txn, @Nullable Caller restricted)
+      throws AshlarException {
+    Queries q = new Queries(txn);
+    if (!q.exists(Attr.ROOT)) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "This master has no metadata yet");
+    }
+    return restricted == null
+        ? nameQuery(request.query(), q)
+        : new QueryGuard(txn, restricted).answer(request.query());
+  }
+
+  /** The queries that may be stale. */
+  private static MasterReply nameQuery(MasterRequest request, Queries q) throws AshlarException {
+    return switch (request) {
+      case MasterRequest.Resolve m -> q.resolve(m.path(), m.followLast());
+      case MasterRequest.Lookup m -> new MasterReply.AttrReply(q.lookup(m.parent(), m.name()));
+      case MasterRequest.GetAttr m -> new MasterReply.AttrReply(q.attr(m.inode()));
+      case MasterRequest.ReadDir m -> q.readDir(m.inode(), m.after(), m.limit());
+      case MasterRequest.ReadLink m -> new MasterReply.Text(q.readLink(m.inode()));
+      default ->
+          throw new AshlarException(
+              ErrorCode.INVALID, "A master does not answer " + request.getClass().getSimpleName());
+    };
+  }
+}
