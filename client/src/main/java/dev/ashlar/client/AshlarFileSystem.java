@@ -726,6 +726,11 @@ public final class AshlarFileSystem implements AutoCloseable {
     return entries;
   }
 
+  /** Replaces all token signing keys. Readers continue; writes in progress may fail. */
+  public void rotateKeys() throws AshlarException {
+    masters.query(new SecurityRequest.RotateKeys(), MasterReply.Done.class);
+  }
+
   ClientServices services() {
     return services;
   }

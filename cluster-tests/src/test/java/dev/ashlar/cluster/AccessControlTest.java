@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -24,6 +25,7 @@ import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.access.RoleTable;
@@ -49,6 +51,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -275,6 +278,66 @@ class AccessControlTest {
           failure(() ->
                   masters.call(cluster.addresses().get(cluster.leader() - 1), onDirectory, LIMIT))
               .contains("only a file"));
+    }
+  }
+
+  @Test
+  void rotatedKeysEndOldTokensButNotOpenReaders() throws Exception {
+    Credentials credentials = cluster.issue(user("rotation"));
+    try (AshlarFileSystem fs = cluster.connect(credentials);
+        FileReader reader = fs.reader("/old/2");
+        RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER, credentials)) {
+      BlockToken old = admin.readAllToken();
+      admin.rotateKeys();
+      for (int i = 1; i <= SERVERS; i++) {
+        String server = cluster.serverAddress(i);
+        Message read = new ChunkRequest.ReadBlock(new BlockKey(1, 1, 0), 1, old, 0, 1);
+        InProcessCluster.await(
+            "the old key to go",
+            () -> failure(() -> servers.call(server, read, LIMIT)).contains("does not use"));
+      }
+      ByteBuffer content = ByteBuffer.allocate(packed(2).length);
+      reader.read(0, content);
+      assertArrayEquals(packed(2), content.array());
+    }
+  }
+
+  @Test
+  void aLimitedReaderSurvivesAndReportsCorruption() throws Exception {
+    byte[] content = bytes(99, 200_000);
+    long inode = admin.truncate(put(admin, "/old/damaged", 0644, content).inode(), 1_000).inode();
+    String marker = new String(content, 0, 64, ISO_8859_1);
+    int damaged = 0;
+    try (Stream<Path> files = Files.walk(dir.resolve("servers"))) {
+      for (Path segment : files.filter(f -> f.toString().endsWith(".seg")).toList()) {
+        try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
+          byte[] head = new byte[(int) Math.min(file.length(), 16 << 20)];
+          file.readFully(head);
+          int at = new String(head, ISO_8859_1).indexOf(marker);
+          if (at >= 0) {
+            file.seek(at);
+            file.write(~content[0]);
+            damaged++;
+          }
+        }
+      }
+    }
+    assertEquals(1, damaged);
+    Credentials credentials = cluster.issue(user("damaged"));
+    try (AshlarFileSystem fs = cluster.connect(credentials);
+        RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER, credentials)) {
+      ChunkPlace place = extents(fs, inode, ExtentCommand.LATEST).chunks().getFirst().place();
+      BlockPlace at = place.blocks().getFirst();
+      Message read =
+          new ChunkRequest.ReadBlock(
+              new BlockKey(place.chunk(), 1, 0), at.disk(), place.token(), 0, 1);
+      fails(ErrorCode.CORRUPT, () -> servers.call(at.server(), read, LIMIT));
+      InProcessCluster.await(
+          "the repair",
+          () -> {
+            assertArrayEquals(Arrays.copyOf(content, 1_000), get(fs, "/old/damaged"));
+            return failure(() -> servers.call(at.server(), read, LIMIT).close()).isEmpty();
+          });
     }
   }
 

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 final class SecurityCommand implements CliCommand {
   private static final int MAX_DAYS = 36_500;
-  private static final String ACTIONS = "init, issue, renew, show, revoke or revoked";
+  private static final String ACTIONS = "init, issue, renew, show, revoke, revoked or rotate-keys";
 
   @Override
   public String name() {
@@ -58,6 +58,7 @@ final class SecurityCommand implements CliCommand {
       show [DIR]             describe credentials or a CA; exit code 1 if expired
       revoke NAME            disconnect and refuse all certificates issued for NAME so far
       revoked                list the revoked names
+      rotate-keys            replace the token signing keys; writes in progress may fail
 
     Keep the CA private: no server needs it. A client without --uid is a trusted host that may act
     as any user. See docs/SECURITY.md.
@@ -110,6 +111,7 @@ final class SecurityCommand implements CliCommand {
       case "show" -> show(in);
       case "revoke" -> revoke(in);
       case "revoked" -> listRevoked(in);
+      case "rotate-keys" -> rotateKeys(in);
       default -> throw new UsageException("Unknown action '" + action + "': use " + ACTIONS);
     }
     return ExitCode.GOOD;
@@ -234,6 +236,17 @@ final class SecurityCommand implements CliCommand {
       Instant until = Instant.ofEpochMilli(connection.fs().revoke(name).issuedUntilMs());
       print(in, "Revoked all certificates issued for '" + name + "' until " + until + ".");
       print(in, "Credentials that are issued or renewed for this name later will be valid.");
+    }
+  }
+
+  private static void rotateKeys(Invocation in) throws UsageException, IOException {
+    allowOnly(in);
+    var _ = in.operands(1, 1, "rotate-keys");
+    try (Connection connection = Connection.open(in)) {
+      connection.fs().rotateKeys();
+      print(
+          in,
+          "Replaced the token signing keys. Chunk servers refuse older tokens from their next heartbeat on.");
     }
   }
 

@@ -140,6 +140,15 @@ final class Housekeeping {
     return usableNs - groupsNs > 0 && now - usableNs >= GATHER_NS;
   }
 
+  /** Adds keys until none of the present ones is kept. May be called from any thread. */
+  void replaceKeys() throws AshlarException {
+    int retired = metadata.reload().keys().getLast().id();
+    while (metadata.reload().keys().getFirst().id() <= retired) {
+      int id = Math.max(keyId(), metadata.topology().keys().getLast().id() + 1);
+      metadata.decide(new LogCommand.AddTokenKey(id, secret()));
+    }
+  }
+
   private void rotate(Topology topology) {
     int newest = topology.keys().isEmpty() ? 0 : topology.keys().getLast().id();
     if (keyId() - newest >= config.timing().keyAge().toMinutes() && keyId() > newest) {

@@ -213,6 +213,12 @@ public final class Leader {
     return rollback;
   }
 
+  /** Invalidates all tokens. Waits for the log. */
+  public void replaceSigningKeys() throws AshlarException {
+    housekeeping.replaceKeys();
+    signing.update(metadata.reload(), clock.getAsLong());
+  }
+
   public Tokens tokens() {
     return signing.tokens(clock.getAsLong());
   }

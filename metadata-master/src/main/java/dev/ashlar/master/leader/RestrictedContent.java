@@ -1,6 +1,8 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.ExtentQueries;
+import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.table.Keys;
@@ -9,9 +11,11 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.RangeGrant;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
@@ -156,6 +160,31 @@ public final class RestrictedContent {
               + inode
               + " is no longer available: open the file again");
     }
+  }
+
+  /**
+   * Whether a block is committed on this disk, for a readable file. Verifying one that is still
+   * being written would find it absent, and could count it as missing after its commit.
+   */
+  public boolean couldHaveRead(BlockKey block, long disk) {
+    Topology topology = metadata.topology();
+    return metadata.read(txn -> {
+      Tables t = new Tables(txn);
+      long group = new Queries(txn).groupOf(topology, disk, block.chunk()).orElse(0);
+      if (t.filesOfChunk(group, block.chunk(), ExtentRequest.MAX_LIMIT).stream()
+          .noneMatch(new Permissions(t, caller)::mayRead)) {
+        return false;
+      }
+      ChunkPlace place =
+          queries(txn)
+              .inspect(new ExtentRequest.InspectChunk(group, block.chunk()))
+              .chunk()
+              .place();
+      return place.version() == block.version()
+          && block.index() >= 0
+          && block.index() < place.blocks().size()
+          && place.blocks().get(block.index()).disk() == disk;
+    });
   }
 
   private boolean isOpenToReaders(Tables t, long inode, long version) {

@@ -120,6 +120,14 @@ final class Authorizer {
         : metadata.read(txn -> new QueryGuard(txn, caller).filter(poll, reply));
   }
 
+  /** Whether a report of a bad block leads to its verification. */
+  static boolean mayReport(RpcRequest r, MasterRequest.ReportBad report, Leader leader) {
+    PeerIdentity peer = r.identity();
+    return peer == null
+        || (restricted(r) == null && !peer.readOnly())
+        || leader.contentFor(Caller.of(peer)).couldHaveRead(report.block(), report.disk());
+  }
+
   /** Adds the sender to a command, so that the state machine can check it. */
   static LogCommand attribute(RpcRequest r, LogCommand.ClientCommand command, Metadata metadata) {
     PeerIdentity peer = r.identity();

@@ -137,7 +137,7 @@ final class Front implements RpcHandler {
               node,
               leader,
               () ->
-                  new SecurityService(node.metadata(), config.credentials())
+                  new SecurityService(node.metadata(), leader, config.credentials())
                       .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
@@ -149,7 +149,9 @@ final class Front implements RpcHandler {
           pooled(
               r,
               () -> {
-                leader.reportBad(b);
+                if (Authorizer.mayReport(r, b, leader)) {
+                  leader.reportBad(b);
+                }
                 return new MasterReply.Done();
               });
       case MasterRequest.KeepAlive k -> {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.Metadata;
 import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.access.QueryGuard;
@@ -18,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers {@link SecurityRequest}s on the leader. */
-record SecurityService(Metadata metadata, @Nullable Credentials credentials) {
+record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials credentials) {
   /** A revocation cannot be undone, so a caller's wrong clock must not block a name for long. */
   private static final long MAX_CLOCK_LEAD_MS = TimeUnit.HOURS.toMillis(1);
 
@@ -27,6 +28,10 @@ record SecurityService(Metadata metadata, @Nullable Credentials credentials) {
       case SecurityRequest.GetRevocations m ->
           metadata.read(txn -> RevocationTable.list(new Tables(txn), m.knownDigest()));
       case SecurityRequest.Revoke m -> revoke(m, peer);
+      case SecurityRequest.RotateKeys _ -> {
+        leader.replaceSigningKeys();
+        yield new MasterReply.Done();
+      }
       case SecurityRequest.CheckAccess m ->
           peer == null
               ? new MasterReply.Done()

@@ -131,6 +131,7 @@ public final class RoleTable {
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
         RecoveryRequest.ReadBackup.class,
+        SecurityRequest.RotateKeys.class,
         SecurityRequest.Revoke.class);
     require(
         Privilege.MASTER,

@@ -28,4 +28,8 @@ public sealed interface SecurityRequest extends MasterRequest.Security {
     public static final int WRITE = 2;
     public static final int EXECUTE = 1;
   }
+
+  /** Replaces all token signing keys, which invalidates every token. Answered by Done. */
+  @Tag(2003)
+  record RotateKeys() implements SecurityRequest {}
 }

@@ -63,7 +63,10 @@ class RoleTableTest {
   void admins() {
     assertAllows(
         PeerIdentity.of("a", IdentityRole.ADMIN),
-        READ + WRITE + SCAN + "Administer Upgrade Start Accept Purge ReadBackup Revoke GetConsole");
+        READ
+            + WRITE
+            + SCAN
+            + "Administer Upgrade Start Accept Purge ReadBackup Revoke RotateKeys GetConsole");
   }
 
   @Test
