@@ -25,8 +25,21 @@ public final class TrafficHistory {
 
   private static final long MAX_REPORT_INTERVAL_MS = 10_000;
 
-  private record Rates(long read, long write, long expiresMs) {
-    static final Rates IDLE = new Rates(0, 0, 0);
+  /**
+   * @param unsampledMs the time that the rates cover and no sample has included yet
+   */
+  private record Rates(long read, long write, long unsampledMs, long expiresMs) {
+    static final Rates IDLE = new Rates(0, 0, 0, 0);
+
+    /** Averages the reports between two samples, so that a short burst is not missed. */
+    Rates followedBy(Rates next) {
+      long totalMs = unsampledMs + next.unsampledMs;
+      return new Rates(
+          (read * unsampledMs + next.read * next.unsampledMs) / totalMs,
+          (write * unsampledMs + next.write * next.unsampledMs) / totalMs,
+          totalMs,
+          next.expiresMs);
+    }
   }
 
   private record Point(long atMs, long read, long write, long rebuild) {}
@@ -40,9 +53,15 @@ public final class TrafficHistory {
   }
 
   public synchronized void report(ReportTraffic report) {
-    long validMs = MISSED_REPORTS * Math.clamp(report.intervalMs(), 0, MAX_REPORT_INTERVAL_MS);
-    servers.put(
-        report.server(), new Rates(report.readRate(), report.writeRate(), nowMs() + validMs));
+    long intervalMs = Math.clamp(report.intervalMs(), 1, MAX_REPORT_INTERVAL_MS);
+    servers.merge(
+        report.server(),
+        new Rates(
+            report.readRate(),
+            report.writeRate(),
+            intervalMs,
+            nowMs() + MISSED_REPORTS * intervalMs),
+        Rates::followedBy);
   }
 
   /** Adds a sample if one is due. */
@@ -52,6 +71,7 @@ public final class TrafficHistory {
       return;
     }
     servers.values().removeIf(rates -> rates.expiresMs <= now);
+    servers.replaceAll((_, rates) -> new Rates(rates.read, rates.write, 0, rates.expiresMs));
     points.removeIf(point -> now - point.atMs > RETENTION_MS);
     points.add(
         new Point(

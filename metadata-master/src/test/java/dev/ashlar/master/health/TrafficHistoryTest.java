@@ -34,4 +34,12 @@ class TrafficHistoryTest {
     run(3600);
     assertEquals(301, history.activity(Map.of()).history().size());
   }
+
+  @Test
+  void burstBetweenTwoSamplesIsAveraged() {
+    history.report(new ReportTraffic("a", 100, 10, 1000));
+    history.report(new ReportTraffic("a", 0, 0, 1000));
+    run(1);
+    assertEquals(List.of(new Sample(1000, 50, 5, 7)), history.activity(Map.of()).history());
+  }
 }
