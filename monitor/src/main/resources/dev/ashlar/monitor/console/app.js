@@ -64,7 +64,7 @@ function navigate() {
   page = target;
   for (const tab of document.querySelectorAll('.top nav a')) tab.ariaCurrent = tab.hash === `#${id}` ? 'page' : null;
   render();
-  if (target.view.load) poll(VIEW_INTERVAL_MS, () => refreshPage(target));
+  if (target.view.load) poll(target.view.intervalMs ?? VIEW_INTERVAL_MS, () => refreshPage(target));
 }
 
 function render() {

@@ -29,7 +29,6 @@ export function duration(ms) {
 }
 
 export const date = time => new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
-export const baseName = path => path.split('/').findLast(Boolean) ?? path;
 
 /** Sorts by a text field, with server-2 before server-10. */
 export const sorted = (items, field) => items.toSorted((a, b) => collator.compare(a[field], b[field]));

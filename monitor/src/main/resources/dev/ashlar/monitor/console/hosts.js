@@ -1,6 +1,6 @@
 // The map of hosts and disks.
 import { html, svg } from './dom.js';
-import { baseName, bytes, percent, share, sorted } from './format.js';
+import { bytes, percent, share, sorted } from './format.js';
 import { badge, fillColor, name, tone } from './widgets.js';
 
 /** Groups the servers by machine. */
@@ -9,8 +9,15 @@ export function hostsOf(cluster) {
   return sorted(hosts.map(([host, servers]) => ({
     name: host,
     servers,
-    disks: servers.flatMap(server => sorted(server.disks, 'path')),
+    disks: servers.flatMap(server => labeled(sorted(server.disks, 'path'))),
   })), 'name');
+}
+
+/** Labels disks with the last part of their paths that differs: a and b for /mnt/a/data and /mnt/b/data. */
+function labeled(disks) {
+  const parts = disks.map(disk => disk.path.split('/').filter(Boolean).reverse());
+  const index = Math.max(0, parts[0]?.findIndex((part, i) => parts.some(other => other[i] !== part)) ?? 0);
+  return disks.map((disk, i) => ({ ...disk, label: parts[i][index] ?? disk.path }));
 }
 
 /** The state of a server or disk, or the mode that an operator has put it in. */
@@ -26,7 +33,7 @@ export function diskTile(disk, attributes, state = stateOf(disk)) {
   return html(`a.disk.${color}`, { title, 'aria-label': title, 'data-state': state, ...attributes },
     svg('svg', svg('rect', { y: `${100 - fill * 100}%`, width: '100%', height: '100%' })),
     html('strong', state === 'up' ? percent(fill) : state),
-    html('small', baseName(disk.path)));
+    html('small', disk.label));
 }
 
 /** `drawDisk` and `drawFooter` supply the parts that differ between views. */

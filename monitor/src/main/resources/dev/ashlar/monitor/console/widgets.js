@@ -43,7 +43,7 @@ export function bar(label, ...segments) {
 }
 
 export const fillColor = fraction => fraction > 0.9 ? 'warn' : 'accent';
-export const fillBar = fraction => bar(`${percent(fraction)} used`, [fraction, fillColor(fraction)]);
+export const fillBar = (fraction, color = fillColor(fraction)) => bar(`${percent(fraction)} used`, [fraction, color]);
 
 /** Each column is [heading, function from a row to the cell's content, optional class]. */
 export function table(label, rows, columns) {

@@ -1,6 +1,6 @@
 import { get } from '../api.js';
 import { html } from '../dom.js';
-import { baseName, bytes, date, number, plural } from '../format.js';
+import { bytes, date, number, plural } from '../format.js';
 import { hostsOf } from '../hosts.js';
 import { card, empty, link, name, notice, pager, route, table, tile, tone } from '../widgets.js';
 
@@ -76,7 +76,8 @@ function blocks({ chunks, next }, cluster, parameters) {
     chunks.length > 0 ? table('Block locations', chunks, [
       ['Offset', chunk => bytes(chunk.offset), 'number'],
       ['Length', chunk => bytes(chunk.bytes), 'number'],
-      ['Chunk', chunk => [html('code', chunk.id), ` ${chunk.policy}`, chunk.shared && ', shared']],
+      ['Chunk', chunk => [html('code', chunk.id), chunk.shared && ' shared']],
+      ['Policy', chunk => chunk.policy],
       ...columns,
     ]) : empty('No blocks', 'The file is empty, or this part is a hole or has not been written to chunks yet.'),
     pager('files', parameters, 'offset', next));
@@ -88,6 +89,6 @@ function blockChip(block, disk) {
   const title = `${plural(block.bytes, 'byte')}, ${block.state}${disk ? `: ${disk.server} ${disk.path}` : ''}`;
   return html(`span.block.${color}`, { title },
     html('strong', `${block.parity ? 'P' : 'D'}${block.index}`),
-    disk && ` ${baseName(disk.path)}`,
+    disk && ` ${disk.label}`,
     disk && !stored && ` (${block.state})`);
 }

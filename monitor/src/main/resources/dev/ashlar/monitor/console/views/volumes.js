@@ -21,7 +21,7 @@ export function render({ data, error, parameters }) {
       ['State', state, 'wrap'],
       ['Size', ({ info }) => info && bytes(info.sizeBytes), 'number'],
       ['Allocated', ({ info }) => info && bytes(info.usedBytes), 'number'],
-      ['Fill', ({ info }) => info && fillBar(share(info.usedBytes, info.sizeBytes))],
+      ['Fill', ({ info }) => info && fillBar(share(info.usedBytes, info.sizeBytes), 'accent')],
       ['Policy', ({ info }) => info?.policy],
       ['Snapshots', ({ info }) => info && snapshots(info.snapshots), 'wrap'],
       ['Last commit', ({ info }) => info && date(info.modified)],

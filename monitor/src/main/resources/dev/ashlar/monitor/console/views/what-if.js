@@ -6,6 +6,7 @@ import { badge, card, empty, link, name, notice, route, table } from '../widgets
 
 export const title = 'What if';
 export const keepsFocus = true;
+export const intervalMs = 60_000; // an analysis may scan much metadata
 export const load = parameters => parameters.size > 0 ? get('risk', parameters) : null;
 
 const VOLUME_PATH = /^\/\.volumes\/([^./][^/]*)$/;
@@ -18,9 +19,10 @@ export function render({ status: { cluster }, data, error, parameters }) {
         'Nothing in the cluster is changed.'),
       domains(cluster, parameters),
       hostMap(cluster, disk => diskToggle(disk, parameters), host => toggle(host.servers, 'this host', parameters))),
-    html('div.stack', { 'aria-live': 'polite' },
+    html('div.pinned', { 'aria-live': 'polite' },
       error ? notice('ERROR', 'The analysis failed', html('p', error.message))
-        : parameters.size > 0 && (data ? outcome(data) : empty('Checking…'))),
+        : parameters.size > 0 && (data ? outcome(data) : notice('unknown', 'Checking…'))),
+    data?.files.length > 0 && affectedFiles(data.files),
   ];
 }
 
@@ -33,7 +35,7 @@ function toggled(parameters, key, values) {
 
 function toggle(servers, label, parameters) {
   const { selected, href } = toggled(parameters, 'server', servers.map(server => server.name));
-  return html(`a.button.${selected ? 'selected' : ''}`, { href }, selected ? 'Keep ' : 'Lose ', label);
+  return html(`a.button.${selected ? 'selected' : ''}`, { href }, selected ? 'Keep ' : 'Assume the loss of ', label);
 }
 
 function diskToggle(disk, parameters) {
@@ -50,21 +52,21 @@ function domains(cluster, parameters) {
 }
 
 function outcome(risk) {
-  const { files, complete, writable, lostMasters, quorum } = risk;
-  const [state, headline] = verdict(risk);
-  return [
-    notice(state, headline,
-      html('p', `Without ${plural(risk.disks, 'disk')}, `,
-        writable ? 'enough disks would remain for writes.' : 'too few disks with free space would remain for writes.'),
-      lostMasters.length > 0 && html('p', name(lostMasters.join(', ')), ' would be lost as well; the masters would ',
-        quorum ? 'keep their majority.' : 'have no majority.'),
-      !complete && html('p', 'The analysis stopped early. For the full list, run ', html('code', 'ashlar risk'), '.')),
-    files.length > 0 && card('Affected files and volumes', '', table('Affected files and volumes', files, [
-      ['Name', fileLink, 'wrap'],
-      ['Kind', ({ path }) => VOLUME_PATH.test(path) ? 'volume' : 'file'],
-      ['Now', file => file.alreadyUnreadable ? badge('ERROR', 'already unreadable') : badge('OK', 'readable')],
-    ])),
-  ];
+  const { complete, writable, lostMasters, quorum } = risk;
+  return notice(...verdict(risk),
+    html('p', `With ${plural(risk.disks, 'disk')} lost, `,
+      writable ? 'enough would remain for writes.' : 'too few with free space would remain for writes.'),
+    lostMasters.length > 0 && html('p', name(lostMasters.toSorted().join(', ')), ' would be lost as well; ',
+      quorum ? 'the masters would keep their majority.' : 'the masters would have no majority.'),
+    !complete && html('p', 'The analysis stopped early. For the full list, run ', html('code', 'ashlar risk'), '.'));
+}
+
+function affectedFiles(files) {
+  return card('Affected files and volumes', '', table('Affected files and volumes', files, [
+    ['Name', fileLink, 'wrap'],
+    ['Kind', ({ path }) => VOLUME_PATH.test(path) ? 'volume' : 'file'],
+    ['State', file => badge('ERROR', file.alreadyUnreadable ? 'already unreadable' : 'would be unreadable')],
+  ]));
 }
 
 function verdict({ files, complete, writable, quorum }) {
