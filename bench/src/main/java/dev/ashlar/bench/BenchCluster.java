@@ -174,6 +174,22 @@ final class BenchCluster implements AutoCloseable {
         "127.0.0.1:" + port);
   }
 
+  /** A cluster on other ports, with this value of --http. It starts with {@link #up}. */
+  static BenchCluster withHttp(Settings s, int port, String http) {
+    return new BenchCluster(
+        s.program(),
+        s.dir().resolveSibling(s.dir().getFileName() + "-" + port),
+        List.of(
+            "--processes",
+            "--detach",
+            "--masters=" + s.masters(),
+            "--servers=" + s.servers(),
+            "--policy=" + s.policy(),
+            "--port=" + port,
+            "--http=" + http),
+        "127.0.0.1:" + port);
+  }
+
   void delete() throws IOException {
     deleteTree(dir);
   }

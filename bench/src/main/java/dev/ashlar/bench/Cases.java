@@ -267,7 +267,7 @@ final class Cases {
         .each(times.into(Result.of(name)), what, times.count(), Usage.own().since(own));
   }
 
-  private static void putSmall(AshlarFileSystem files, long dir, String name, byte[] content)
+  static void putSmall(AshlarFileSystem files, long dir, String name, byte[] content)
       throws IOException {
     try (FileWriter writer =
         files.stage(dir, name, StageOptions.DEFAULT.withExpectedSize(content.length))) {
@@ -276,8 +276,7 @@ final class Cases {
     }
   }
 
-  private static void getSmall(AshlarFileSystem files, String path, byte[] content)
-      throws IOException {
+  static void getSmall(AshlarFileSystem files, String path, byte[] content) throws IOException {
     try (FileReader reader = files.reader(path)) {
       byte[] got = new byte[content.length];
       reader.read(0, ByteBuffer.wrap(got));

@@ -43,6 +43,7 @@ public final class Main {
              ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 25 GB
+             ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
@@ -53,13 +54,13 @@ public final class Main {
         --size MIB       size of the large file or the volume, default 1024
         --files N        number of small files, default 2000; scale: the larger size, default 10000000
         --threads N      threads of the parallel cases, default 8
-        --repeat N       runs of the large cases, default 3
+        --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      volume, mount: duration of each timed workload, default 10; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume and mount 6; for scale 3
-        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale rs-2-1
+        --servers N      default 10; for volume and mount 6; for scale and metrics 3
+        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          directory of the cluster, default a temporary directory
         --json           one object per line
@@ -121,14 +122,15 @@ public final class Main {
       }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       boolean scale = cases.equals(List.of(SCALE));
+      boolean metrics = cases.equals(List.of(MetricsCase.NAME));
       for (String c : cases) {
-        if (!scale && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
+        if (!scale && !metrics && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
           throw new ParseException(
               "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, or one of scale, codec and planner alone");
+                  + ", volume, mount, or one of scale, metrics, codec and planner alone");
         }
       }
       boolean fio = cases.contains(VOLUME) || cases.contains(MOUNT);
@@ -145,8 +147,9 @@ public final class Main {
               program,
               dir,
               number(line, "masters", 3),
-              number(line, "servers", scale ? 3 : fio ? 6 : 10),
-              line.getOptionValue("policy", scale ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
+              number(line, "servers", scale || metrics ? 3 : fio ? 6 : 10),
+              line.getOptionValue(
+                  "policy", scale || metrics ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long) number(line, "size", 1024) << 20,
               number(line, "files", scale ? ScaleCase.DEFAULT_FILES : 2000),
@@ -181,6 +184,10 @@ public final class Main {
 
   private static int run(Settings settings, List<String> cases, boolean json) throws IOException {
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
+    if (cases.contains(MetricsCase.NAME)) {
+      new MetricsCase(settings).run(out);
+      return 0;
+    }
     if (cases.contains(SCALE)) {
       try (BenchCluster cluster = BenchCluster.start(settings)) {
         new ScaleCase(settings, cluster, out).run();

@@ -1,0 +1,125 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The CPU cost of metrics. Two clusters, one with --http on every process and one without, take
+ * turns at the same small requests, so that both see the same machine. The load is synthetic.
+ */
+@NullMarked
+final class MetricsCase {
+  static final String NAME = "metrics";
+
+  private static final Duration SCRAPE_INTERVAL = Duration.ofSeconds(15);
+  private static final int WARM_UP_SCRAPES = 10;
+  private static final int FILES_PER_TURN = 64;
+  private static final int FILE_BYTES = 16 << 10;
+  private static final int READS_PER_FILE = 8;
+
+  private final Settings settings;
+  private final int processes;
+  private final int portsPerCluster;
+  private final int firstHttpPort;
+  private final byte[] content = new byte[FILE_BYTES];
+  private int turns;
+
+  MetricsCase(Settings settings) {
+    this.settings = settings;
+    processes = settings.masters() + settings.servers();
+    portsPerCluster = 10 + settings.servers();
+    firstHttpPort = settings.port() + 2 * portsPerCluster;
+    new Random(7).nextBytes(content);
+  }
+
+  /** Measures --repeat scrape intervals, after one that warms up. */
+  void run(Consumer<Result> out) throws IOException {
+    try (BenchCluster off = BenchCluster.withHttp(settings, settings.port(), "off");
+        BenchCluster on =
+            BenchCluster.withHttp(
+                settings, settings.port() + portsPerCluster, "127.0.0.1:" + firstHttpPort)) {
+      off.up();
+      on.up();
+      compare(off, on, out);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    }
+  }
+
+  private void compare(BenchCluster off, BenchCluster on, Consumer<Result> out)
+      throws IOException, InterruptedException {
+    try (AshlarFileSystem plain = AshlarFileSystem.connect(ClientConfig.of(off.address()));
+        AshlarFileSystem observed = AshlarFileSystem.connect(ClientConfig.of(on.address()));
+        HttpClient http = HttpClient.newHttpClient()) {
+      List<AshlarFileSystem> clients = List.of(plain, observed);
+      takeTurn(clients);
+      for (int i = 0; i < WARM_UP_SCRAPES; i++) {
+        scrape(http);
+      }
+      loadForOneInterval(clients);
+      Usage offBefore = off.usage();
+      Usage onBefore = on.usage();
+      int turnsBefore = turns;
+      for (int i = 1; i <= settings.repeat(); i++) {
+        scrape(http);
+        loadForOneInterval(clients);
+        double without = off.usage().since(offBefore).cpuSeconds();
+        double with = on.usage().since(onBefore).cpuSeconds();
+        out.accept(
+            Result.of("metrics, total after " + i * SCRAPE_INTERVAL.toSeconds() + " s")
+                .with("files", (turns - turnsBefore) * FILES_PER_TURN)
+                .with("servers-cpu-s-off", without)
+                .with("servers-cpu-s-on", with)
+                .with("overhead-%", 100 * (with / without - 1)));
+      }
+    }
+  }
+
+  private void loadForOneInterval(List<AshlarFileSystem> clients) throws IOException {
+    long start = System.nanoTime();
+    while (System.nanoTime() - start < SCRAPE_INTERVAL.toNanos()) {
+      takeTurn(clients);
+    }
+  }
+
+  private void takeTurn(List<AshlarFileSystem> clients) throws IOException {
+    int turn = turns++;
+    for (AshlarFileSystem fs : turn % 2 == 0 ? clients : clients.reversed()) {
+      Parallel.run(
+          settings.threads(),
+          FILES_PER_TURN,
+          i -> {
+            String name = turn + "-" + i;
+            Cases.putSmall(fs, Attr.ROOT, name, content);
+            for (int read = 0; read < READS_PER_FILE; read++) {
+              Cases.getSmall(fs, "/" + name, content);
+            }
+          });
+    }
+  }
+
+  private void scrape(HttpClient http) throws IOException, InterruptedException {
+    for (int i = 0; i < processes; i++) {
+      URI uri = URI.create("http://127.0.0.1:" + (firstHttpPort + i) + "/metrics");
+      HttpResponse<String> response =
+          http.send(
+              HttpRequest.newBuilder(uri).timeout(SCRAPE_INTERVAL).build(),
+              HttpResponse.BodyHandlers.ofString());
+      if (response.statusCode() != 200) {
+        throw new IOException(uri + " answered: " + response.body());
+      }
+    }
+  }
+}
