@@ -451,6 +451,29 @@ class MutableFilesTest {
   }
 
   @Test
+  void compactionFetchesInterleavedExtentsWithFewRequests() throws IOException {
+    byte[] model = bytes(6 * MIB);
+    FileHandle handle = create("f", "", model);
+    for (int i = 1; i <= 600; i++) {
+      overwrite(handle, model, random.nextInt(5 * MIB), i % 100 == 0 ? 40 * KIB : 3001);
+      if (i % 200 == 0) {
+        fs.fsync(handle);
+      }
+    }
+    long extents = fs.usage(handle.inode()).usage().extents();
+    List<String> requests = new CopyOnWriteArrayList<>();
+    client.intercept((request, forward) -> {
+      requests.add(request.getClass().getSimpleName());
+      return forward.get();
+    });
+    compact();
+    long reads = requests.stream().filter("ReadBlock"::equals).count();
+    assertTrue(reads < extents / 4, reads + " requests for " + extents + " extents");
+    assertEquals(1, fs.usage(handle.inode()).usage().extents());
+    assertArrayEquals(model, committed(handle.inode()));
+  }
+
+  @Test
   void compactionOfDivergedClonesComesToRest() throws IOException {
     byte[] before = bytes(MIB);
     byte[] model = before.clone();

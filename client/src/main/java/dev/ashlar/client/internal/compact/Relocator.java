@@ -191,12 +191,14 @@ final class Relocator {
     }
 
     void writeTo(ContentWriter writer) throws AshlarException {
-      ContentStream stream = new ContentStream(services, this, NAME, 0, length, length);
+      GatheringReader reader = new GatheringReader(this, length);
+      long fetched = reader.streamLength();
+      ContentStream stream = new ContentStream(services, reader, NAME, 0, fetched, fetched);
       try (stream) {
-        writer.writeAll(stream);
+        reader.copy(stream, writer);
       } catch (AshlarException e) {
         if (e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.DATA_AWAY) {
-          unreadable.add(at(stream.position()).chunk().id());
+          unreadable.add(reader.at(stream.position()).chunk().id());
           readFailure = e;
         }
         throw e;
