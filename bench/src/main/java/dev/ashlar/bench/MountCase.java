@@ -99,6 +99,21 @@ final class MountCase {
                   i -> Files.readAllBytes(dir.resolve("f" + i)))
               .into(Result.of("mount 16 KiB files, read")));
     }
+    // The kernel creates the files of one directory one at a time.
+    Path[] dirs = new Path[4 * settings.threads()];
+    for (int i = 0; i < dirs.length; i++) {
+      dirs[i] = Files.createDirectory(root.resolve("mount-spread-" + i));
+    }
+    out.accept(
+        Parallel.run(
+                settings.threads(),
+                settings.files(),
+                i ->
+                    Files.write(
+                        dirs[i % dirs.length].resolve("f" + i),
+                        content,
+                        StandardOpenOption.CREATE_NEW))
+            .into(Result.of("mount 16 KiB files, " + dirs.length + " directories")));
   }
 
   private void random(Path file) throws IOException, InterruptedException {
