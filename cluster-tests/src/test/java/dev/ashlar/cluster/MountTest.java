@@ -88,7 +88,7 @@ class MountTest {
   }
 
   @Test
-  void readOnlySubtreeAndRefusals() {
+  void readOnlySubtreeAndRefusals() throws IOException {
     rig.sh("mkdir a/sub; echo text >a/sub/file");
     assertFails(tryMount("c", "--path=/sub/file"), "not a directory");
     assertFails(tryMount("a", "--foreground"), "already mounted");
@@ -96,7 +96,12 @@ class MountTest {
     ProcessHandle process = mount("c", "--path=/sub", "--read-only");
     assertEquals("text\n", rig.sh("cat c/*"));
     rig.mustFail("touch c/new", "Read-only file system");
-    umount().mustSucceed();
+    cluster.signal("master-1", "STOP");
+    try {
+      umount().mustSucceed();
+    } finally {
+      cluster.signal("master-1", "CONT");
+    }
     Await.until("the mount's process ends", VolumeRig.LIMIT, () -> !process.isAlive());
   }
 

@@ -118,7 +118,7 @@ final class Fusermount {
     try (InputStream output = process.getInputStream()) {
       String message = new String(output.readAllBytes(), StandardCharsets.UTF_8).strip();
       if (process.onExit().join().exitValue() != 0) {
-        throw new IOException(message);
+        throw new IOException(message.contains("busy") ? KernelMount.inUse(target) : message);
       }
     }
   }
