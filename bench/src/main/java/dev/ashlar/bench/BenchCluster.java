@@ -1,6 +1,7 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.launcher.Processes;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A local cluster of separate processes, driven by the program's own commands. */
 final class BenchCluster implements AutoCloseable {
@@ -31,6 +33,10 @@ final class BenchCluster implements AutoCloseable {
   }
 
   static BenchCluster start(Settings s) throws IOException {
+    return start(s, false);
+  }
+
+  static BenchCluster start(Settings s, boolean secure) throws IOException {
     List<String> settings =
         List.of(
             "--processes",
@@ -45,6 +51,9 @@ final class BenchCluster implements AutoCloseable {
             "30m",
             "--port",
             "" + s.port());
+    if (secure) {
+      settings = Stream.concat(settings.stream(), Stream.of("--secure")).toList();
+    }
     StringBuilder address = new StringBuilder();
     for (int m = 0; m < s.masters(); m++) {
       address.append(m == 0 ? "" : ",").append("127.0.0.1:").append(s.port() + m);
@@ -67,6 +76,15 @@ final class BenchCluster implements AutoCloseable {
     List<String> command = new ArrayList<>(List.of("up", "--dir", dir.toString()));
     command.addAll(settings);
     run(command.toArray(String[]::new));
+  }
+
+  /** The administrator's credentials; null for a plain cluster. */
+  @Nullable Credentials credentials() throws IOException {
+    return adminDirectory().isEmpty() ? null : Credentials.load(Path.of(adminDirectory()));
+  }
+
+  private String adminDirectory() {
+    return settings.contains("--secure") ? dir.resolve("credentials/admin").toString() : "";
   }
 
   String address() {
@@ -139,6 +157,7 @@ final class BenchCluster implements AutoCloseable {
     ProcessBuilder builder =
         new ProcessBuilder(command).redirectOutput(ProcessBuilder.Redirect.DISCARD);
     builder.environment().put("ASHLAR_CLUSTER", address);
+    builder.environment().put(Credentials.VARIABLE, adminDirectory());
     Path errors = Files.createTempFile("ashlar-bench", ".err");
     try {
       Process process = builder.redirectError(errors.toFile()).start();

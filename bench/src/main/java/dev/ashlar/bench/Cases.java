@@ -67,7 +67,7 @@ final class Cases {
   }
 
   private AshlarFileSystem connect() throws IOException {
-    return AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+    return AshlarFileSystem.connect(ClientConfig.of(cluster.address()), cluster.credentials());
   }
 
   private Usage clusterUsage() throws IOException {

@@ -44,6 +44,7 @@ public final class Main {
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 25 GB
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
+             ashlar bench tls [OPTIONS]            compare put and get with and without TLS
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
@@ -123,14 +124,15 @@ public final class Main {
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       boolean scale = cases.equals(List.of(SCALE));
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
+      boolean alone = scale || metrics || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
-        if (!scale && !metrics && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
+        if (!alone && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
           throw new ParseException(
               "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, or one of scale, metrics, codec and planner alone");
+                  + ", volume, mount, or one of scale, metrics, tls, codec and planner alone");
         }
       }
       boolean fio = cases.contains(VOLUME) || cases.contains(MOUNT);
@@ -186,6 +188,10 @@ public final class Main {
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     if (cases.contains(MetricsCase.NAME)) {
       new MetricsCase(settings).run(out);
+      return 0;
+    }
+    if (cases.contains(TlsCase.NAME)) {
+      TlsCase.run(settings, out);
       return 0;
     }
     if (cases.contains(SCALE)) {

@@ -39,6 +39,12 @@ final class BenchTest {
     measure(dir, "scale", "--seconds", "1");
   }
 
+  @Test
+  @Tag("slow")
+  void tlsCaseRuns(@TempDir Path dir) throws Exception {
+    measure(dir, "tls");
+  }
+
   /** Servers are killed, stopped and started again, which takes a minute. */
   @Test
   @Tag("slow")

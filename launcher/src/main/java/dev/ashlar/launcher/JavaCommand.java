@@ -73,7 +73,9 @@ final class JavaCommand {
      */
     SERVER,
     /** A short command. */
-    LIGHT;
+    LIGHT,
+    /** A short command with credentials. Plain commands should not load the TLS classes. */
+    SECURE;
 
     private List<String> flags() {
       return switch (this) {
@@ -88,7 +90,7 @@ final class JavaCommand {
                 "-XX:InlineSmallCode=1000",
                 "-XX:FreqInlineSize=100",
                 "-Dio.netty.allocator.maxOrder=7"); // messages are small: memory by 1 MiB
-        case LIGHT -> List.of("-XX:TieredStopAtLevel=1");
+        case LIGHT, SECURE -> List.of("-XX:TieredStopAtLevel=1");
         case SERVER ->
             List.of(
                 // A server takes few pieces a second: by the usual counts it would interpret what

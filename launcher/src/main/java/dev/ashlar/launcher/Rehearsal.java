@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.launcher.JavaCommand.Kind;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,6 +46,7 @@ final class Rehearsal implements AutoCloseable {
         case 1 -> {
           try (Rehearsal rehearsal = new Rehearsal(Path.of(arguments.getFirst()))) {
             rehearsal.play(terminal);
+            rehearsal.playSecure(terminal);
           }
         }
         case 2 -> Scenes.play(arguments.getLast(), Path.of(arguments.getFirst()), terminal);
@@ -62,19 +64,7 @@ final class Rehearsal implements AutoCloseable {
 
   private void play(Terminal terminal) throws IOException, InterruptedException {
     directory.make();
-    ClusterSettings settings =
-        new ClusterSettings(
-            ClusterSettings.firstNames(MASTERS),
-            SERVERS,
-            RebuildScene.DISKS_PER_SERVER,
-            "rs-2-1",
-            FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + SERVERS),
-            false,
-            UpCommand.DOWN_AFTER,
-            ServerSettings.DEFAULT,
-            false,
-            false,
-            LocalHttp.AUTO);
+    ClusterSettings settings = settings(MASTERS, false);
     Logs.toFile(directory.log(LocalCluster.EMBEDDED), Serving.LOG_BYTES);
     Members members = new Members(directory, settings);
     Members.Member master = members.masters().getFirst();
@@ -104,6 +94,37 @@ final class Rehearsal implements AutoCloseable {
     keep(Kind.SERVER, serverProcess);
   }
 
+  private void playSecure(Terminal terminal) throws IOException, InterruptedException {
+    ClusterDirectory secure = new ClusterDirectory(directory.root().resolve("secure"));
+    secure.make();
+    ClusterSettings settings = settings(1, true);
+    LocalCredentials credentials = new LocalCredentials(secure, settings);
+    credentials.provide();
+    try (EmbeddedCluster _ =
+        EmbeddedCluster.start(secure, new Members(secure, settings).all(), false, terminal)) {
+      Readiness.await(settings, credentials.admin(), () -> "");
+      List<String> arguments = List.of(COMMAND, secure.root().toString(), settings.address());
+      keep(
+          Kind.SECURE,
+          record(Kind.SECURE, arguments, secure.credentials(LocalCredentials.ADMIN).toString()));
+    }
+  }
+
+  private static ClusterSettings settings(int masters, boolean secure) throws FailedException {
+    return new ClusterSettings(
+        ClusterSettings.firstNames(masters),
+        SERVERS,
+        1,
+        "rs-2-1",
+        FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + SERVERS),
+        false,
+        UpCommand.DOWN_AFTER,
+        ServerSettings.DEFAULT,
+        false,
+        secure,
+        LocalHttp.AUTO);
+  }
+
   /** If it fails, some classes are missing from a cache, and nothing worse. */
   private static void lead(Members.Member master, ClusterSettings settings, Terminal terminal) {
     String[] command = {"masters", "transfer", master.name(), "--cluster", settings.address()};
@@ -111,10 +132,14 @@ final class Rehearsal implements AutoCloseable {
   }
 
   private Process record(Kind kind, List<String> arguments) throws IOException {
-    Process process =
-        new ProcessBuilder(JavaCommand.recording(kind, directory.root(), arguments))
-            .inheritIO()
-            .start();
+    return record(kind, arguments, "");
+  }
+
+  private Process record(Kind kind, List<String> arguments, String credentials) throws IOException {
+    ProcessBuilder builder =
+        new ProcessBuilder(JavaCommand.recording(kind, directory.root(), arguments));
+    builder.environment().put(Credentials.VARIABLE, credentials);
+    Process process = builder.inheritIO().start();
     processes.add(process);
     return process;
   }

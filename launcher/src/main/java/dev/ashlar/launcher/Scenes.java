@@ -4,6 +4,7 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** The commands of a {@link Rehearsal}. What they do does not matter, but that people do it too. */
 final class Scenes {
@@ -73,6 +75,10 @@ final class Scenes {
         terminal.err(),
         false,
         false,
-        Map.of("ASHLAR_CLUSTER", cluster));
+        Map.of(
+            "ASHLAR_CLUSTER",
+            cluster,
+            Credentials.VARIABLE,
+            Objects.toString(terminal.variable(Credentials.VARIABLE), "")));
   }
 }

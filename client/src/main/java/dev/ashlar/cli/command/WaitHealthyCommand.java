@@ -93,7 +93,7 @@ public final class WaitHealthyCommand implements CliCommand {
     try {
       return missing(connection.fs().status(), elapsedMs);
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION || e.code() == ErrorCode.PERMISSION) {
         throw e;
       }
       return Program.explain(e);
