@@ -1,4 +1,4 @@
-# Ashlar does not authenticate clients, so only pods of the same namespace may connect.
+# Only pods of the same namespace may connect. For authentication, see the patches in tls/.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

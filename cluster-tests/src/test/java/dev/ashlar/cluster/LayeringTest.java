@@ -133,6 +133,15 @@ class LayeringTest {
           .resideInAnyPackage("io.prometheus..", "io.netty.handler.codec.http..");
 
   @ArchTest
+  static final ArchRule ONLY_THE_CA_USES_BOUNCY_CASTLE =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideOutsideOfPackage("dev.ashlar.pki..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("org.bouncycastle..");
+
+  @ArchTest
   static final ArchRule NO_CYCLES = slices().matching("dev.ashlar.(*)..").should().beFreeOfCycles();
 
   private static ArchRule never(String from, String... to) {

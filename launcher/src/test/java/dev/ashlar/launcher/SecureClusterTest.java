@@ -191,6 +191,25 @@ final class SecureClusterTest {
   }
 
   @Test
+  void authorityIsReplacedStepByStep() throws IOException {
+    ashlar("security init $D/new").expect(0);
+    String first = Files.readString(dir.resolve("ca/ca.pem"));
+    String second = Files.readString(dir.resolve("new/ca.pem"));
+    issue("moved", "--role admin");
+    Files.writeString(dir.resolve("ca/ca.pem"), first + second);
+    settings
+        .masterNames()
+        .forEach(name -> ashlar("security renew $D/ca $D/credentials/" + name).expect(0));
+    Files.writeString(dir.resolve("new/ca.pem"), second + first);
+    ashlar("security renew $D/new $D/credentials/moved").expect(0);
+    CommandResult result;
+    while ((result = ashlar("ls / --credentials $D/credentials/moved")).exit() != 0) {
+      result.expect(1, "rejected this side's certificate");
+    }
+    ashlar("ls /").expect(0);
+  }
+
+  @Test
   void nbdClientsNeedTlsAndStayWithinTheirLimits() throws Exception {
     assumeTrue(
         "true".equals(System.getenv("CI")) || shell("type nbdcopy qemu-io").exit() == 0,
@@ -252,7 +271,7 @@ final class SecureClusterTest {
       vm.outputWriter().append("write 0 1M\n").flush();
       String written = vm.inputReader().readLine();
       assertTrue(written.contains("wrote 1048576"), written);
-      gateway.peers().setRevoked(peer -> peer.name().equals("vm"));
+      gateway.peers().revoke(Map.of("vm", Long.MAX_VALUE));
       while (gateway.peers().connected().stream().anyMatch(peer -> peer.name().equals("vm"))) {
         Thread.sleep(50);
       }

@@ -3,7 +3,6 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
-import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import java.io.IOException;
@@ -63,7 +62,7 @@ public final class HealthCommand implements CliCommand {
     try (Connection connection = Connection.open(in, timeout)) {
       health = HealthView.fetch(connection.fs());
     } catch (IOException e) {
-      health = HealthView.noLeader(Program.explain(e)); // the usual exit code 1 would mean WARN
+      health = HealthView.failed(e); // the usual exit code 1 would mean WARN
     }
     if (in.has("json")) {
       in.terminal().out().println(Json.pretty(health));

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -29,9 +30,7 @@ record HealthView(
       HealthReport report = fs.health();
       return new HealthView(report.verdict(), report.reasons(), report.tolerance());
     } catch (AshlarException e) {
-      return e.code() == ErrorCode.UNSUPPORTED_VERSION
-          ? ofOlderLeader(fs)
-          : noLeader(Program.explain(e));
+      return e.code() == ErrorCode.UNSUPPORTED_VERSION ? ofOlderLeader(fs) : failed(e);
     }
   }
 
@@ -60,6 +59,18 @@ record HealthView(
             "The leader's version has no health checks; it counts %s degraded and %s unreadable chunks"
                 .formatted(data.degraded(), unreadable),
             "Upgrade the masters"));
+  }
+
+  /** The verdict when the leader could not be asked. */
+  static HealthView failed(IOException failure) {
+    String message = Program.explain(failure);
+    if (failure instanceof AshlarException e
+        && (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.INVALID)) {
+      return of(
+          HealthReason.error(
+              "ACCESS_DENIED", message, "Check --credentials with 'ashlar security show'"));
+    }
+    return noLeader(message);
   }
 
   static HealthView noLeader(String message) {

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -103,7 +104,7 @@ final class SecurePeerLinkTest {
     try (PeerServer _ = echo(own);
         PeerLink link = link(issue("m2", IdentityRole.MASTER))) {
       assertArrayEquals(piece.toByteArray(), link.ask(PeerMessage.SNAPSHOT, piece, WAIT));
-      own.peers().setRevoked(peer -> peer.name().equals("m2"));
+      own.peers().revoke(Map.of("m2", Long.MAX_VALUE));
       assertThrows(IOException.class, () -> link.ask(PeerMessage.VOTE, SMALL, WAIT));
       assertEquals(1, requests.get());
     }

@@ -2,6 +2,7 @@ package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.List;
 import java.util.function.Consumer;
@@ -39,7 +40,7 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
       case MASTER, CHUNK_SERVER -> false;
       case CLIENT ->
           volume == null
-              ? client.path() == null && client.uid() == null
+              ? !Caller.of(client).isRestricted()
               : export.equals(volume) || export.startsWith(volume + "@");
     };
   }
