@@ -114,7 +114,7 @@ final class Rehearsal implements AutoCloseable {
     return new ClusterSettings(
         ClusterSettings.firstNames(masters),
         SERVERS,
-        1,
+        RebuildScene.DISKS_PER_SERVER,
         "rs-2-1",
         FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + SERVERS),
         false,
