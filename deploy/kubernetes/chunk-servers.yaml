@@ -51,7 +51,7 @@ spec:
             - --http=0.0.0.0:7439
           ports:
             - {name: http, containerPort: 7439}
-          readinessProbe:  # with --credentials, add 'scheme: HTTPS' to both probes
+          readinessProbe:
             httpGet: {path: /readyz, port: http}
             timeoutSeconds: 5
           livenessProbe:

@@ -53,7 +53,7 @@ spec:
             - --http=0.0.0.0:7429
           ports:
             - {name: http, containerPort: 7429}
-          readinessProbe:  # with --credentials, add 'scheme: HTTPS' to both probes
+          readinessProbe:
             httpGet: {path: /readyz, port: http}
             timeoutSeconds: 5
           livenessProbe:

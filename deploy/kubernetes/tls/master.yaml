@@ -10,6 +10,8 @@ spec:
         - name: master
           env:
             - {name: ASHLAR_CREDENTIALS, value: /etc/ashlar/credentials}
+          readinessProbe: {httpGet: {scheme: HTTPS}}
+          livenessProbe: {httpGet: {scheme: HTTPS}}
           volumeMounts:
             - {name: credentials, mountPath: /etc/ashlar/credentials, readOnly: true}
       volumes:

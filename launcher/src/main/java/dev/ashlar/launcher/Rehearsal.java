@@ -101,7 +101,8 @@ final class Rehearsal implements AutoCloseable {
     LocalCredentials credentials = new LocalCredentials(secure, settings);
     credentials.provide();
     try (EmbeddedCluster _ =
-        EmbeddedCluster.start(secure, new Members(secure, settings).all(), false, terminal)) {
+        EmbeddedCluster.start(
+            secure, new Members(secure, settings).all(), false, HttpOption.OFF, terminal)) {
       Readiness.await(settings, credentials.admin(), () -> "");
       List<String> arguments = List.of(COMMAND, secure.root().toString(), settings.address());
       keep(

@@ -81,6 +81,7 @@ final class SecureClusterTest {
         processes=false
         down-after=10m
         formed=false
+        http=off
         port=%s
         secure=%s
         """
@@ -93,6 +94,7 @@ final class SecureClusterTest {
             directory,
             new Members(directory, settings).all(),
             false,
+            HttpOption.OFF,
             CommandResult.terminal(System.err, Map.of()));
     Readiness.await(settings, credentials.admin(), () -> "");
   }
@@ -271,7 +273,7 @@ final class SecureClusterTest {
       vm.outputWriter().append("write 0 1M\n").flush();
       String written = vm.inputReader().readLine();
       assertTrue(written.contains("wrote 1048576"), written);
-      gateway.peers().revoke(Map.of("vm", Long.MAX_VALUE));
+      ashlar("security revoke vm").expect(0);
       while (gateway.peers().connected().stream().anyMatch(peer -> peer.name().equals("vm"))) {
         Thread.sleep(50);
       }
