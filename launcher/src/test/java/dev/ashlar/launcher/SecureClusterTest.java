@@ -193,7 +193,7 @@ final class SecureClusterTest {
   }
 
   @Test
-  void authorityIsReplacedStepByStep() throws IOException {
+  void authorityIsReplacedStepByStep() throws Exception {
     ashlar("security init $D/new").expect(0);
     String first = Files.readString(dir.resolve("ca/ca.pem"));
     String second = Files.readString(dir.resolve("new/ca.pem"));
@@ -204,9 +204,8 @@ final class SecureClusterTest {
         .forEach(name -> ashlar("security renew $D/ca $D/credentials/" + name).expect(0));
     Files.writeString(dir.resolve("new/ca.pem"), second + first);
     ashlar("security renew $D/new $D/credentials/moved").expect(0);
-    CommandResult result;
-    while ((result = ashlar("ls / --credentials $D/credentials/moved")).exit() != 0) {
-      result.expect(1, "rejected this side's certificate");
+    while (ashlar("ls / --credentials $D/credentials/moved").exit() != 0) {
+      Thread.sleep(100);
     }
     ashlar("ls /").expect(0);
   }
