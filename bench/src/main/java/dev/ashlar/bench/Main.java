@@ -34,6 +34,9 @@ public final class Main {
   // Not among the default cases: these need fio and have their own default cluster.
   private static final String MOUNT = "mount";
   private static final String VOLUME = "volume";
+  private static final String MOUNT_FSYNC = "mount-fsync";
+  private static final String VOLUME_FSYNC = "volume-fsync";
+  private static final List<String> FIO_CASES = List.of(VOLUME, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
 
   private static final String SCALE = "scale";
 
@@ -42,6 +45,7 @@ public final class Main {
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
              ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
+             ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 25 GB
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
@@ -126,16 +130,16 @@ public final class Main {
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
       boolean alone = scale || metrics || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
-        if (!alone && !CASES.contains(c) && !c.equals(VOLUME) && !c.equals(MOUNT)) {
+        if (!alone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
               "Unknown case '"
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, or one of scale, metrics, tls, codec and planner alone");
+                  + ", volume, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec and planner alone");
         }
       }
-      boolean fio = cases.contains(VOLUME) || cases.contains(MOUNT);
+      boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
       if (fio && !Fio.isInstalled()) {
         throw new ParseException("This benchmark needs fio; install the package of that name");
       }
@@ -221,6 +225,8 @@ public final class Main {
           case "machine" -> new MachineCase(settings, out).run(source);
           case "start" -> new StartCase(settings, cluster, out).run(source);
           case MOUNT -> new MountCase(settings, cluster, out).run(source);
+          case MOUNT_FSYNC -> new MountCase(settings, cluster, out).runFsync(source);
+          case VOLUME_FSYNC -> new VolumeCase(settings, cluster, out).runFsync(source);
           case VOLUME -> new VolumeCase(settings, cluster, out).run(source);
           default -> throw new IllegalStateException(c);
         }

@@ -53,6 +53,27 @@ final class MountCase {
     }
   }
 
+  /** Only the synced writes, in a copy of the source. */
+  void runFsync(Path source) throws IOException {
+    Files.createDirectories(root);
+    cluster.run("put", source.toString(), "/mount-fsync");
+    cluster.run("mount", root.toString(), "--log", root + ".log");
+    try {
+      for (int i = 0; i < settings.repeat(); i++) {
+        syncedWrites(root.resolve("mount-fsync"));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    } finally {
+      cluster.run("umount", "--force", root.toString());
+    }
+  }
+
+  private void syncedWrites(Path file) throws IOException, InterruptedException {
+    fio("write+fsync, depth 1", file, "--rw=randwrite", "--iodepth=1", "--fsync=1");
+  }
+
   private long mountPid() throws IOException {
     return ProcessHandle.allProcesses()
         .filter(p -> p.info().commandLine().orElse("").contains(" mount " + root + " --foreground"))
@@ -117,7 +138,7 @@ final class MountCase {
   }
 
   private void random(Path file) throws IOException, InterruptedException {
-    fio("write+fsync, depth 1", file, "--rw=randwrite", "--iodepth=1", "--fsync=1");
+    syncedWrites(file);
     for (int depth : new int[] {1, 16}) {
       for (String pattern : List.of("randwrite", "randread")) {
         fio(pattern + ", depth " + depth, file, "--rw=" + pattern, "--iodepth=" + depth);

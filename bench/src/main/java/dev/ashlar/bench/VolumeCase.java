@@ -87,7 +87,7 @@ final class VolumeCase {
 
   /** Runs on the overwritten volume, which is fully fragmented and at its cleaning threshold. */
   private void random(BenchGateway gateway) throws IOException, InterruptedException {
-    String timed = "--bs=4k --norandommap --time_based --runtime=" + settings.seconds();
+    String timed = timed();
     out.accept(
         gateway.fio(
             "volume 4 KiB writes, depth 16", VOLUME, timed + " --rw=randwrite --iodepth=16"));
@@ -95,11 +95,33 @@ final class VolumeCase {
         gateway.fio("volume 4 KiB reads, depth 16", VOLUME, timed + " --rw=randread --iodepth=16"));
     out.accept(
         gateway.fio("volume 4 KiB reads, depth 1", VOLUME, timed + " --rw=randread --iodepth=1"));
+    flushedWrites(gateway);
+  }
+
+  /** Only the flushed writes, on a full volume. */
+  void runFsync(Path source) throws IOException {
+    cluster.run("volume", "import", source.toString(), VOLUME);
+    try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
+      for (int i = 0; i < settings.repeat(); i++) {
+        flushedWrites(gateway);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    }
+    cluster.run("volume", "rm", VOLUME);
+  }
+
+  private String timed() {
+    return "--bs=4k --norandommap --time_based --runtime=" + settings.seconds();
+  }
+
+  private void flushedWrites(BenchGateway gateway) throws IOException, InterruptedException {
     Result flushed =
         gateway.fio(
             "volume flushed writes, depth 1",
             VOLUME,
-            timed + " --rw=randwrite --iodepth=1 --fsync=1");
+            timed() + " --rw=randwrite --iodepth=1 --fsync=1");
     flushed.figures().keySet().removeIf(figure -> figure.endsWith("-ms")); // they exclude the flush
     out.accept(flushed);
   }
