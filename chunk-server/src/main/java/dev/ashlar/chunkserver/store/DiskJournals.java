@@ -60,6 +60,7 @@ final class DiskJournals implements JournalStore {
               JournalFormat.FENCE_EPOCH,
               Checksums.slices(fenceContent),
               fenceContent.duplicate());
+      core.sync(); // readers see only the committed index
       BlockRow last = rows(journal).getLast();
       int record = last.key().index();
       long address = record == 0 ? 0 : last.extents().getFirst().address();

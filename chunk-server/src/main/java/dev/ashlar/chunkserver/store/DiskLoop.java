@@ -141,7 +141,7 @@ final class DiskLoop implements Runnable {
     for (Operation<?> operation : urgent) {
       outcomes.add(operation.run(core));
     }
-    core.sync();
+    state.log.sync(); // the index follows in tidy(); after a crash it is completed from the log
     queue.answer(outcomes);
     return true;
   }
