@@ -152,13 +152,16 @@ record MountFiles(
 
   @Override
   public void fsync(long handle) throws IOException {
-    retry.run(handles.file(handle)::sync);
+    retry.run(() -> {
+      handles.file(handle).force();
+      return true;
+    });
   }
 
   @Override
   public void flush(long handle) throws IOException {
     if (handles.get(handle).writable()) {
-      fsync(handle);
+      retry.run(handles.file(handle)::sync);
     }
   }
 

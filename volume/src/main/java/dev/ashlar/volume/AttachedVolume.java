@@ -141,6 +141,7 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
         writing.maintenance.stop();
         flush();
         cleanBriefly();
+        commitJournal(writing.log);
       }
     } finally {
       release.run();
@@ -159,6 +160,14 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     } catch (AshlarException e) {
       LOG.warn(
           "Cleaning before detach failed and will resume at the next attach: {}", e.getMessage());
+    }
+  }
+
+  private static void commitJournal(LeasedLog log) {
+    try {
+      log.endChunk();
+    } catch (AshlarException e) {
+      LOG.debug("The journal is left to the masters: {}", e.getMessage());
     }
   }
 }

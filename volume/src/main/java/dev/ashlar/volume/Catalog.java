@@ -89,7 +89,7 @@ final class Catalog {
     Optional<Attr> directory = resolve(DIRECTORY);
     for (boolean more = directory.isPresent(); more; ) {
       MasterReply.Entries page =
-          fs.readdir(
+          fs.readdirCommitted(
               directory.orElseThrow().inode(),
               found.isEmpty() ? prefix : found.getLast().name(),
               PAGE_ENTRIES);

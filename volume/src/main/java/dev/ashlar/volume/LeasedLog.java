@@ -34,6 +34,7 @@ final class LeasedLog implements LogFile, AutoCloseable {
   private volatile long committedSize;
   private volatile long writtenSize;
   private volatile boolean reserveAllowed;
+  private boolean reserveWasUsed;
   private volatile boolean fenced;
 
   /** The handle that received the changes since the last sync; they are lost with its lease. */
@@ -114,8 +115,22 @@ final class LeasedLog implements LogFile, AutoCloseable {
 
   @Override
   public void sync() throws AshlarException {
-    change(current -> committedSize = fs.fsync(current).size());
+    change(current -> {
+      if (reserveWasUsed) {
+        fs.flush(current); // only a commit proves that there is space again
+      } else {
+        fs.force(current);
+      }
+      committedSize = current.size();
+    });
+    reserveWasUsed = reserveAllowed;
     changed = null;
+  }
+
+  /** Commits the journal. */
+  @Override
+  public void endChunk() throws AshlarException {
+    change(fs::flush);
   }
 
   @Override

@@ -199,7 +199,11 @@ final class ClusterFileChannel extends FileChannel {
 
   @Override
   public void force(boolean metaData) throws IOException {
-    var _ = io(file::sync);
+    var _ =
+        io(() -> {
+          file.force();
+          return true;
+        });
   }
 
   @Override

@@ -18,6 +18,9 @@ public interface LogFile extends LogSource {
   /** Makes all earlier changes durable. A crash keeps all of them or none. */
   void sync() throws AshlarException;
 
+  /** Keeps the synced data and all later data in separate chunks. */
+  default void endChunk() throws AshlarException {}
+
   /** Selects whether writes may use the space that the cluster reserves for compaction. */
   void useReserve(boolean allowed);
 }

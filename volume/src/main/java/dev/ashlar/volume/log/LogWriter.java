@@ -166,10 +166,17 @@ public final class LogWriter {
   }
 
   private boolean needsOwnCommit(Batch batch) {
-    return written > durable && segments.segmentOf(batch.start) != segments.segmentOf(written - 1);
+    return written > durable && startsSegment(batch);
+  }
+
+  private boolean startsSegment(Batch batch) {
+    return segments.segmentOf(batch.start) != segments.segmentOf(written - 1);
   }
 
   private void write(Batch batch) throws AshlarException {
+    if (written > 0 && startsSegment(batch)) {
+      file.endChunk();
+    }
     file.write(batch.start * BLOCK_BYTES, batch.bytes.slice(0, batch.bytes.position()));
     for (long segment : batch.punches) {
       file.punch(segment * BLOCK_BYTES, (long) segments.segmentBlocks() * BLOCK_BYTES);
