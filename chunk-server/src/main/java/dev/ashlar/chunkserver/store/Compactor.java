@@ -32,6 +32,9 @@ final class Compactor {
   /** With less room than this for new data, less waste is worth the copying. */
   private static final long TIGHT_BYTES = 1L << 30;
 
+  /** The masters stop placing blocks soon after this. */
+  private static final long NEARLY_FULL_BYTES = 64L << 20;
+
   /**
    * Free space that must remain while copying: the less is left to copy, the less, down to this.
    */
@@ -39,7 +42,7 @@ final class Compactor {
 
   private static final long MOST_SPARE_BYTES = 64L << 20;
 
-  /** Without hole punching, the active segment is closed early to free at least this much. */
+  /** The active segment is closed early to free at least this much. */
   private static final long ROLL_WASTE_BYTES = 4L << 20;
 
   /** So many disks may share a file system, and take turns there when room is short. */
@@ -146,11 +149,7 @@ final class Compactor {
       if (idle && waste > mostWaste && waste > toleratedWaste(live, tight) && mayBegin(s)) {
         most = s;
         mostWaste = waste;
-      } else if (!idle
-          && !core.punching()
-          && waste > Math.max(live, ROLL_WASTE_BYTES)
-          && fits(s)
-          && roll()) {
+      } else if (!idle && worthRolling(live, waste) && fits(s) && roll()) {
         return true;
       } else if (unswept.remove(s.id()) && waste > live / 4) {
         start(s, true);
@@ -162,6 +161,18 @@ final class Compactor {
     }
     start(most, false);
     return true;
+  }
+
+  /**
+   * Even with hole punching, small blocks such as journal records leave waste that can fill a disk.
+   */
+  private boolean worthRolling(long live, long waste) throws IOException {
+    if (!core.punching()) {
+      return waste > Math.max(live, ROLL_WASTE_BYTES);
+    }
+    return waste > Math.max(toleratedWaste(live, true), ROLL_WASTE_BYTES)
+        && !core.awaitsPunching()
+        && core.full(NEARLY_FULL_BYTES) != null;
   }
 
   private long toleratedWaste(long live, boolean tight) {

@@ -404,6 +404,11 @@ final class StoreCore {
     return punching;
   }
 
+  /** Whether dead bytes have yet to be punched out. */
+  boolean awaitsPunching() {
+    return !unpunched.isEmpty() || state.leases.waiting() || unsynced();
+  }
+
   private boolean punch() throws IOException {
     boolean any = false;
     for (int left = Math.min(PUNCHES, unpunched.size()); left > 0; left--) {

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store;
 
 import static dev.ashlar.chunkserver.store.CrashJournalCheck.JOURNAL;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -71,6 +72,26 @@ class DiskJournalsTest {
       assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
     } finally {
       life.end();
+    }
+  }
+
+  @Test
+  void nearlyFullDiskGetsTheSpaceOfDeletedRecordsBack() throws IOException {
+    CrashScript script = new CrashScript(new CrashIo.Kind(false, true, 40 << 20, 16 << 20), 1);
+    try {
+      for (long journal = 1; journal <= 5; journal++) {
+        for (int record = 1; record <= 210; record++) {
+          script.append(journal, record, 4_000);
+        }
+        script.turn();
+        script.deleteJournal(journal, 210);
+      }
+      script.rest();
+      assertEquals(List.of(), script.refusals);
+      long used = script.store().report().usedBytes();
+      assertTrue(used < 1 << 20, used + " bytes are used");
+    } finally {
+      script.end();
     }
   }
 
