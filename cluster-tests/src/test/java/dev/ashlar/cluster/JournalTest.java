@@ -156,7 +156,6 @@ class JournalTest {
             () -> other.getattr(inode),
             () -> other.lookup(Attr.ROOT, name),
             () -> other.resolve("/" + name).attr(),
-            () -> other.usage(inode).attr(),
             () ->
                 other.stream(Attr.ROOT)
                     .filter(e -> e.name().equals(name))

@@ -104,7 +104,6 @@ public final class JournalGate {
           MasterRequest.Open _,
           MasterRequest.GetLayout _,
           ExtentRequest.OpenExtents _,
-          ExtentRequest.GetUsage _,
           CommittedRequest.CommittedLookup _ ->
           true;
       // Readers pin. The writer and the compactor do not, and want the committed map.
@@ -134,7 +133,7 @@ public final class JournalGate {
           case MasterReply.Layout m -> Stream.of(m.attr());
           case MasterReply.Entries m -> m.entries().stream().map(MasterReply.Entry::attr);
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
-          case ExtentReply.FileUsage m -> Stream.of(m.attr());
+
           default -> Stream.empty();
         };
     return journals.read(t ->
