@@ -18,6 +18,9 @@ public final class PayloadPool {
   /** The largest piece. */
   public static final int SLOT_BYTES = 1 << 20;
 
+  /** The share of one server when a mount reads 1 MiB of a file with four data blocks. */
+  private static final int MIN_BYTES = SLOT_BYTES / 4;
+
   static final int SLOTS = Long.SIZE;
   private static final int SLOTS_PER_PAGE = HugePages.BYTES / SLOT_BYTES;
   private static final long TRIM_SECONDS = 3;
@@ -48,7 +51,7 @@ public final class PayloadPool {
   }
 
   ByteBuf take(int bytes) {
-    ByteBuf slot = bytes >= SLOT_BYTES / 2 && bytes <= SLOT_BYTES ? lend(bytes) : null;
+    ByteBuf slot = bytes >= MIN_BYTES && bytes <= SLOT_BYTES ? lend(bytes) : null;
     return slot == null
         ? PooledByteBufAllocator.DEFAULT.directBuffer(bytes, bytes)
         : Leaks.watched(slot);
