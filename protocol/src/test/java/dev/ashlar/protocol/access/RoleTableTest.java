@@ -33,19 +33,20 @@ class RoleTableTest {
           GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
+          CommittedLookup CommittedGetAttr CommittedReadDir
           """;
   private static final String WRITE =
       """
       WriteBlock SealBlock Mkdir Create Stage AcquireLease Allocate Commit ReleaseLease Truncate
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits CommitExtents CloneRange Relocate SetFilePolicy MakeSpecial
-      CreateHeld CommitSmallFiles
+      CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       """;
   private static final String SCAN =
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity
+      GetState ListBlocks GetActivity ListJournals
       """;
 
   @Test
@@ -66,12 +67,14 @@ class RoleTableTest {
         READ
             + WRITE
             + SCAN
-            + "Administer Upgrade Start Accept Purge ReadBackup Revoke RotateKeys GetConsole");
+            + "Administer Upgrade Start Accept Purge ReadBackup Revoke RotateKeys SalvageJournal GetConsole");
   }
 
   @Test
   void servers() {
-    assertAllows(PeerIdentity.of("m", IdentityRole.MASTER), READ + WRITE + SCAN + "Introduce Join");
+    assertAllows(
+        PeerIdentity.of("m", IdentityRole.MASTER),
+        READ + WRITE + SCAN + "Introduce Join FenceJournal DeleteJournal");
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY + "Heartbeat BlockDigests BlockReport Locate ReportTraffic");
