@@ -8,10 +8,13 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -69,21 +72,64 @@ final class MetricsCase {
         scrape(http);
       }
       loadForOneInterval(clients);
-      Usage offBefore = off.usage();
-      Usage onBefore = on.usage();
-      int turnsBefore = turns;
+      Cpu offStart = Cpu.of(off);
+      Cpu onStart = Cpu.of(on);
       for (int i = 1; i <= settings.repeat(); i++) {
+        Cpu offBefore = Cpu.of(off);
+        Cpu onBefore = Cpu.of(on);
+        int turnsBefore = turns;
         scrape(http);
         loadForOneInterval(clients);
-        double without = off.usage().since(offBefore).cpuSeconds();
-        double with = on.usage().since(onBefore).cpuSeconds();
+        Cpu without = Cpu.of(off).since(offBefore);
+        Cpu with = Cpu.of(on).since(onBefore);
         out.accept(
-            Result.of("metrics, total after " + i * SCRAPE_INTERVAL.toSeconds() + " s")
-                .with("files", (turns - turnsBefore) * FILES_PER_TURN)
-                .with("servers-cpu-s-off", without)
-                .with("servers-cpu-s-on", with)
-                .with("overhead-%", 100 * (with / without - 1)));
+            result("metrics, interval " + i, without, with)
+                .with("files", (turns - turnsBefore) * FILES_PER_TURN));
       }
+      out.accept(
+          result("metrics, all intervals", Cpu.of(off).since(offStart), Cpu.of(on).since(onStart)));
+    }
+  }
+
+  private static Result result(String name, Cpu off, Cpu on) {
+    return Result.of(name)
+        .with("off-cpu-s", off.total)
+        .with("on-cpu-s", on.total)
+        .with("off-jit-s", off.jit)
+        .with("on-jit-s", on.jit)
+        .with("scrape-cpu-s", on.http)
+        .with("overhead-%", 100 * (on.total / off.total - 1))
+        .with("without-jit-%", 100 * ((on.total - on.jit) / (off.total - off.jit) - 1));
+  }
+
+  /** CPU seconds of all servers, and the shares of their compiler and HTTP threads. */
+  private record Cpu(double total, double jit, double http) {
+    static Cpu of(BenchCluster cluster) throws IOException {
+      double jit = 0;
+      double http = 0;
+      for (long pid : cluster.pids()) {
+        try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid + "/task"))) {
+          for (Path thread : threads.toList()) {
+            jit += secondsIfNamed(thread, "Compiler");
+            http += secondsIfNamed(thread, "http-");
+          }
+        }
+      }
+      return new Cpu(cluster.usage().cpuSeconds(), jit, http);
+    }
+
+    private static double secondsIfNamed(Path thread, String part) {
+      try {
+        return Files.readString(thread.resolve("comm")).contains(part)
+            ? Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ", -1)[0]) / 1e9
+            : 0;
+      } catch (IOException e) {
+        return 0; // the thread has ended
+      }
+    }
+
+    Cpu since(Cpu before) {
+      return new Cpu(total - before.total, jit - before.jit, http - before.http);
     }
   }
 
