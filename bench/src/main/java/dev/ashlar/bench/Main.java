@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.commons.cli.CommandLine;
 import org.apache.commons.cli.DefaultParser;
 import org.apache.commons.cli.Options;
@@ -50,6 +51,7 @@ public final class Main {
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
+             ashlar bench jmh [JMH OPTIONS]        also FileBenchmark (put, get) and VolumeBenchmark; -l lists all
              ashlar bench planner [OPTIONS]        model placement and growth (default 1000 servers)
 
       Cases: put, get, small, meta, mixed, tail (a server is paused), degraded, rebuild,
@@ -79,6 +81,10 @@ public final class Main {
     if (arguments.length > 0 && arguments[0].equals("bench")) {
       main(Arrays.copyOfRange(arguments, 1, arguments.length));
     } else if (arguments.length > 0 && arguments[0].equals("codec")) {
+      Stream<String> exclusion = Stream.of("-e", "(File|Volume)Benchmark");
+      org.openjdk.jmh.Main.main(
+          Stream.concat(Stream.of(arguments).skip(1), exclusion).toArray(String[]::new));
+    } else if (arguments.length > 0 && arguments[0].equals("jmh")) {
       org.openjdk.jmh.Main.main(Arrays.copyOfRange(arguments, 1, arguments.length));
     } else if (Set.copyOf(Arrays.asList(arguments)).contains("--help")) {
       System.out.print(USAGE);
@@ -136,7 +142,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec and planner alone");
+                  + ", volume, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);

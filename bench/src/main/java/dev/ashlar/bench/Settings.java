@@ -28,4 +28,10 @@ record Settings(
     int repeat,
     int seconds,
     int scatteredWrites,
-    int treeFiles) {}
+    int treeFiles) {
+  /** A cluster without a workload. */
+  static Settings ofCluster(
+      String program, Path dir, int masters, int servers, String policy, int port) {
+    return new Settings(program, dir, masters, servers, policy, port, 0, 0, 0, 0, 0, 0, 0);
+  }
+}

@@ -45,6 +45,35 @@ final class BenchTest {
     measure(dir, "tls");
   }
 
+  @Test
+  @Tag("extended")
+  void clientBenchmarksMoveTheBytesTheyReport(@TempDir Path dir) throws Exception {
+    System.setProperty("ashlar.program", program(dir).toString());
+    ClusterState cluster = new ClusterState();
+    cluster.policy = "rs-2-1";
+    cluster.masters = 1;
+    cluster.servers = 3;
+    cluster.port = Ports.free();
+    cluster.start();
+    try {
+      Transferred transferred = new Transferred();
+      FileBenchmark file = new FileBenchmark();
+      file.bytes = 1_000_000;
+      file.setUp(cluster);
+      file.put(transferred);
+      file.get(transferred);
+      VolumeBenchmark volume = new VolumeBenchmark();
+      volume.bytes = 4096;
+      volume.volumeMib = 2;
+      volume.setUp(cluster);
+      volume.writeAndFlush(transferred);
+      volume.read(transferred);
+      assertEquals(2.008192, transferred.megabytes, 1e-9);
+    } finally {
+      cluster.stop();
+    }
+  }
+
   /** Servers are killed, stopped and started again, which takes a minute. */
   @Test
   @Tag("slow")

@@ -1,0 +1,93 @@
+package dev.ashlar.bench;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.NettyDefaults;
+import dev.ashlar.volume.AttachedVolume;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.NullMarked;
+import org.openjdk.jmh.annotations.Level;
+import org.openjdk.jmh.annotations.Param;
+import org.openjdk.jmh.annotations.Scope;
+import org.openjdk.jmh.annotations.Setup;
+import org.openjdk.jmh.annotations.State;
+import org.openjdk.jmh.annotations.TearDown;
+
+/** A temporary cluster of separate processes, with a client, for one JMH trial. */
+@NullMarked
+@State(Scope.Benchmark)
+@SuppressWarnings("NullAway.Init") // JMH calls start first
+public class ClusterState {
+  @Param("rs-4-2")
+  public String policy;
+
+  @Param("3")
+  public int masters;
+
+  @Param("6")
+  public int servers;
+
+  @Param("7920")
+  public int port;
+
+  private final List<AttachedVolume> volumes = new CopyOnWriteArrayList<>();
+  private Path directory;
+  private BenchCluster cluster;
+  private AshlarFileSystem files;
+
+  /** JMH skips the tear-down if a benchmark fails or is interrupted. */
+  private final Thread cleanup = new Thread(this::removeCluster);
+
+  @Setup(Level.Trial)
+  public void start() throws IOException {
+    NettyDefaults.apply();
+    directory = Files.createTempDirectory("ashlar-bench");
+    String program = System.getProperty("ashlar.program", "bin/ashlar");
+    cluster =
+        BenchCluster.start(
+            Settings.ofCluster(
+                program, directory.resolve("cluster"), masters, servers, policy, port));
+    Runtime.getRuntime().addShutdownHook(cleanup);
+    files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+  }
+
+  AshlarFileSystem files() {
+    return files;
+  }
+
+  /** JMH may tear this state down before that of another thread, so the volumes are closed here. */
+  void closeAtEnd(AttachedVolume volume) {
+    volumes.add(volume);
+  }
+
+  @TearDown(Level.Trial)
+  public void stop() throws IOException {
+    for (AttachedVolume volume : volumes) {
+      volume.close();
+    }
+    files.close();
+    Runtime.getRuntime().removeShutdownHook(cleanup);
+    removeCluster();
+  }
+
+  private void removeCluster() {
+    try {
+      cluster.close();
+      BenchCluster.deleteTree(directory);
+    } catch (IOException e) {
+      System.err.println("Cannot remove the cluster in " + directory + ": " + e.getMessage());
+    }
+  }
+
+  static ByteBuffer randomBytes(int count) {
+    byte[] bytes = new byte[count];
+    new Random(1).nextBytes(bytes);
+    return ByteBuffer.allocateDirect(count).put(bytes).flip();
+  }
+}
