@@ -16,14 +16,20 @@ record CountedTarget(WritableByteChannel target, Progress progress)
 
   @Override
   public long write(ByteBuffer[] sources, int offset, int length) throws IOException {
+    long n = gather(target, sources, offset, length);
+    progress.bytes(n);
+    return n;
+  }
+
+  /** A gathering write, or a write of the first remaining buffer if the channel has none. */
+  static long gather(WritableByteChannel target, ByteBuffer[] sources, int offset, int length)
+      throws IOException {
     if (target instanceof GatheringByteChannel gathering) {
-      long n = gathering.write(sources, offset, length);
-      progress.bytes(n);
-      return n;
+      return gathering.write(sources, offset, length);
     }
     for (int i = offset; i < offset + length; i++) {
       if (sources[i].hasRemaining()) {
-        return write(sources[i]);
+        return target.write(sources[i]);
       }
     }
     return 0;

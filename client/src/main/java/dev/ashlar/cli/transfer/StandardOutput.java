@@ -3,13 +3,14 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.Terminal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.GatheringByteChannel;
 import java.nio.channels.WritableByteChannel;
 
 /**
  * Raw bytes to standard output. Once it fails, as when its reader goes away, it takes no more. For
  * one thread; does not own the stream.
  */
-public final class StandardOutput implements WritableByteChannel {
+public final class StandardOutput implements GatheringByteChannel {
   private final WritableByteChannel bytes;
   private boolean open = true;
   private boolean readerGone;
@@ -21,8 +22,18 @@ public final class StandardOutput implements WritableByteChannel {
 
   @Override
   public int write(ByteBuffer source) throws IOException {
+    return (int) write(new ByteBuffer[] {source});
+  }
+
+  @Override
+  public long write(ByteBuffer[] sources) throws IOException {
+    return write(sources, 0, sources.length);
+  }
+
+  @Override
+  public long write(ByteBuffer[] sources, int offset, int length) throws IOException {
     try {
-      return bytes.write(source);
+      return CountedTarget.gather(bytes, sources, offset, length);
     } catch (IOException e) {
       open = false;
       readerGone = Terminal.isReaderGone(e);
