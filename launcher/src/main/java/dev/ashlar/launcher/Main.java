@@ -71,6 +71,7 @@ public final class Main {
                 new MasterCommand(),
                 new ChunkServerCommand(),
                 new MetadataCommand(),
+                ToolCommand.PREPARE,
                 new SecurityCommand())));
     sections.add(new Program.Section("Test Ashlar itself", ToolCommand.ALL));
     return new Program(sections, terminal, VERSION);

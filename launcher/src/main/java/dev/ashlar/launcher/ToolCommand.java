@@ -6,13 +6,16 @@ import dev.ashlar.cli.Invocation;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
-/** The help entry of a tool that the start script runs on a separate class path. */
+/** The help entry of a command that the start script runs. */
 record ToolCommand(String name, String summary) implements CliCommand {
   static final List<CliCommand> ALL =
       List.of(
           new ToolCommand("simulate", "run simulated clusters with seeded faults"),
           new ToolCommand("torture", "run a real cluster under real faults and check it"),
           new ToolCommand("bench", "run benchmarks (in a source checkout)"));
+
+  static final CliCommand PREPARE =
+      new ToolCommand("prepare", "record caches that make an installed package start faster");
 
   @Override
   public String arguments() {
