@@ -46,6 +46,7 @@ final class JavaCommand {
       List.of(
           "-XX:CompileCommand=quiet",
           "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.Row*::*,0.005",
+          "-XX:-C1UpdateMethodData", // C1 code runs for long, so it must not pay for profiling
           "-XX:Tier4InvocationThreshold=1000000",
           "-XX:Tier4MinInvocationThreshold=120000",
           "-XX:Tier4CompileThreshold=3000000",
