@@ -183,6 +183,19 @@ class SecureRpcTest {
   }
 
   @Test
+  void mixedSizesPassOneAtATime() throws IOException {
+    RpcClient client = client(alice);
+    Random random = new Random(3);
+    for (int i = 0; i < 200; i++) {
+      byte[] bytes = new byte[random.nextInt(1 << (20 - i % 14))];
+      random.nextBytes(bytes);
+      try (RpcReply reply = client.call(address(), PING, Unpooled.wrappedBuffer(bytes), WAIT)) {
+        assertArrayEquals(bytes, ByteBufUtil.getBytes(reply.payload()));
+      }
+    }
+  }
+
+  @Test
   void fileSlicesAreSentAndAnUnreadableOneIsReported() throws Exception {
     byte[] bytes = new byte[900_000];
     new Random(2).nextBytes(bytes);

@@ -19,7 +19,7 @@ final class PayloadAllocator implements RecvByteBufAllocator {
   static final int STREAM_BYTES = 128 << 10;
 
   /** Enough for what stands before the largest piece of a block. */
-  private static final int HEAD_BYTES = 1 << 10;
+  static final int HEAD_BYTES = 1 << 10;
 
   private final FrameReader reader;
   private final AdaptiveRecvByteBufAllocator other =

@@ -18,7 +18,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class TlsFeeder extends ChannelDuplexHandler {
-  private static final int BATCH_BYTES = 128 << 10;
+  private static final int BATCH_BYTES = 256 << 10;
 
   /** Counts towards the channel's writability. */
   private final PendingWriteQueue queue;

@@ -55,17 +55,17 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
   }
 
   /** Appends the handlers to a new channel's pipeline. */
-  static void install(
-      Channel channel, SslContext context, AuthenticatedPeers peers, Listener listener) {
-    SslHandler ssl = context.newHandler(channel.alloc());
+  static <C extends FrameReader & Listener> void install(
+      Channel channel, SslContext context, AuthenticatedPeers peers, C connection) {
+    SslHandler ssl = PayloadSslHandler.create(context, channel.alloc(), connection);
     ssl.setHandshakeTimeoutMillis(0); // covered by the timeout for the greeting
     ssl.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MS);
     ssl.setWrapDataSize(0); // merging buffers would copy them
-    TlsGate gate = new TlsGate(peers, ssl, listener);
+    TlsGate gate = new TlsGate(peers, ssl, connection);
     // Not a PayloadAllocator: it would put ciphertext into payloads.
     channel
         .config()
-        .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator(2 << 10, 16 << 10, 128 << 10));
+        .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator(2 << 10, 16 << 10, 256 << 10));
     channel.pipeline().addLast(gate.new PlaintextDetector(), ssl, new TlsFeeder(channel), gate);
   }
 
