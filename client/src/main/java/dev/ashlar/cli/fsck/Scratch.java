@@ -1,7 +1,5 @@
 package dev.ashlar.cli.fsck;
 
-import static org.junit.jupiter.api.Assertions.fail;
-
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.protocol.message.DecodeException;
