@@ -8,8 +8,21 @@ here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d /tmp/ashlar-fixture.XXXXXX)
 trap '"$ashlar" down --dir "$dir"; rm -rf "$dir"' EXIT
 
-"$ashlar" up --dir "$dir" --port "$port" --masters 1 --servers 3 --policy rs-2-1 --detach
-"${JAVA_HOME:+$JAVA_HOME/bin/}java" -cp "$here/../../../../target/test-classes:$jars/*" \
-  dev.ashlar.cluster.FixtureFiles "127.0.0.1:$port" write "$level"
+up() { "$ashlar" up --dir "$dir" --port "$port" --masters 1 --servers 3 --policy rs-2-1 --detach "$@"; }
+run() {
+  "${JAVA_HOME:+$JAVA_HOME/bin/}java" -cp "$here/../../../../target/test-classes:$jars/*" \
+    "dev.ashlar.cluster.$1" "127.0.0.1:$port" "${@:2}"
+}
+
+if [ "$level" -ge 3 ]; then
+  # Revoking needs credentials, but the fixture must hold none: they would expire.
+  up --secure
+  "$ashlar" security revoke stolen --cluster "127.0.0.1:$port" --credentials "$dir/credentials/admin"
+  "$ashlar" down --dir "$dir"
+  find "$dir" -mindepth 1 -maxdepth 1 ! -name masters ! -name servers -exec rm -r {} +
+fi
+up
+run FixtureFiles write "$level"
+if [ "$level" -ge 3 ]; then run FixtureJournal; fi
 for file in "$dir"/pids/*; do kill -9 "$(cat "$file")"; done
 "${JAVA_HOME:+$JAVA_HOME/bin/}jar" --create --no-manifest --file "$here/level-$level.zip" -C "$dir" masters -C "$dir" servers

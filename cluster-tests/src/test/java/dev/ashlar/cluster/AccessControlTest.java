@@ -606,4 +606,18 @@ class AccessControlTest {
     int exit = new Program(sections, terminal, "test").run(line.split(" ", -1));
     return new Shell.Result(exit, out.toString(UTF_8), err.toString(UTF_8));
   }
+
+  @Test
+  void aReadOnlyUserSeesTheJournalOfARestrictedWriter() throws Exception {
+    try (AshlarFileSystem writer = cluster.connect(cluster.issue(user("journaling")));
+        AshlarFileSystem reader =
+            cluster.connect(cluster.issue(user("follower").withReadOnly(true)))) {
+      FileHandle file =
+          writer.create(writer.resolve("/tmp").attr().inode(), "journaled", 0644, true, "");
+      byte[] content = FixtureJournal.write(writer, file);
+      assertTrue(admin.journals().stream().anyMatch(journal -> journal.inode() == file.inode()));
+      assertArrayEquals(content, get(reader, "/tmp/journaled"));
+      fails(ErrorCode.PERMISSION, () -> writer.salvageJournal(file.inode()));
+    }
+  }
 }

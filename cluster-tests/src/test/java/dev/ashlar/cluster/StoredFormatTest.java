@@ -29,11 +29,19 @@ final class StoredFormatTest {
    * After a reboot the stores are rebuilt from snapshot and logs; otherwise they are used as is.
    */
   @ParameterizedTest
-  @CsvSource({"1, true", "1, false", "2, true", "2, false"})
+  @CsvSource({"1, true", "1, false", "2, true", "2, false", "3, true", "3, false"})
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
     unpack(level, rebooted);
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
         AshlarFileSystem fs = cluster.connect()) {
+      if (level >= FeatureLevel.JOURNAL) {
+        cluster.startMaster(1); // it cannot recover the journal before the servers run
+        assertEquals(1, fs.journals().size());
+        assertEquals("stolen", fs.revocations().getFirst().name());
+        cluster.start();
+        InProcessCluster.await("the journal's recovery", () -> fs.journals().isEmpty());
+        FixtureJournal.verify(fs);
+      }
       cluster.start();
       FixtureFiles.verify(fs, level);
       long added = FixtureFiles.put(fs, "added", FixtureFiles.bytes(9, 150_000), "").inode();
