@@ -18,10 +18,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Fills every disk to about {@code --size}, then deletes two disks under their running servers, one
- * after the other. The first is rebuilt on an idle cluster with a cold page cache, the second while
- * a client reads a file in a loop. A rebuild is timed from the moment the leader lists the disk as
- * failed until redundancy is complete.
+ * Fills every disk to about {@code --size}, then deletes three disks under their running servers,
+ * one after the other. Two are rebuilt on an idle cluster with a cold page cache; the first of them
+ * includes the JIT warm-up of every process. The third is rebuilt while a client reads a file in a
+ * loop. A rebuild is timed from the moment the leader lists the disk as failed until redundancy is
+ * complete.
  */
 @NullMarked
 final class RebuildCase {
@@ -36,6 +37,12 @@ final class RebuildCase {
   private final BenchCluster cluster;
   private final Consumer<Result> out;
   private final List<String> serversWithoutDisk = new ArrayList<>();
+
+  /** Summed over all polls, because each leader counts from zero. */
+  private long rebuiltBytes;
+
+  private long leaderBytes;
+  private long term;
 
   /** Runs between two polls of the cluster's status. */
   private interface Activity {
@@ -56,44 +63,47 @@ final class RebuildCase {
       cluster.run("put", source.toString(), DIRECTORY + "/" + i);
     }
     try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-      rebuildIdle(files, spareServers < 1);
-      rebuildDuringGets(files, spareServers < 2);
+      rebuildIdle("rebuild of a lost disk, first", files, spareServers < 1);
+      rebuildIdle("rebuild of a lost disk", files, spareServers < 2);
+      rebuildDuringGets(files, spareServers < 3);
     }
     cluster.run("rm", "-r", DIRECTORY);
     replaceDisks();
   }
 
-  private void rebuildIdle(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
+  private void rebuildIdle(String name, AshlarFileSystem files, boolean needsNewDisk)
+      throws IOException {
     cluster.sync();
     Cases.dropCaches();
-    long rebuiltBefore = files.status().rebuild().doneBytes();
+    poll(files);
+    long rebuiltBefore = rebuiltBytes;
     loseFullestDisk(files, needsNewDisk);
     long startNs = System.nanoTime();
+    long firstTerm = term;
     Usage before = cluster.usage();
     long bytes = awaitRebuild(files, rebuiltBefore, RebuildCase::sleep);
     double seconds = (System.nanoTime() - startNs) / 1e9;
     Usage used = cluster.usage().since(before);
     out.accept(
-        Result.of("rebuild of a lost disk")
+        Result.of(name)
             .with("MB/s", bytes / 1e6 / seconds)
             .with("s", seconds)
             .with("cpu-s/GiB", used.cpuSeconds() * (1 << 30) / bytes)
             .with("lost-MiB", (double) bytes / (1 << 20))
             .with("wire-MiB", (double) used.wireBytes() / (1 << 20))
+            .with("elections", (double) (term - firstTerm))
             .with("flushes", (double) used.disk().flushes()));
   }
 
   private void rebuildDuringGets(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
     getRate(files);
     double undisturbed = getRate(files);
-    long rebuiltBefore = files.status().rebuild().doneBytes();
+    poll(files);
+    long rebuiltBefore = rebuiltBytes;
     loseFullestDisk(files, needsNewDisk);
     // Gets before the first rebuilt block would count as disturbed without being so.
-    long early =
-        await(files, s -> s.rebuild().doneBytes() > rebuiltBefore, () -> get(files, new Flow()))
-                .rebuild()
-                .doneBytes()
-            - rebuiltBefore;
+    await(files, _ -> rebuiltBytes > rebuiltBefore, () -> get(files, new Flow()));
+    long early = rebuiltBytes - rebuiltBefore;
     Flow flow = new Flow();
     long bytes = awaitRebuild(files, rebuiltBefore, () -> get(files, flow)) - early;
     double seconds = flow.end().seconds();
@@ -155,28 +165,37 @@ final class RebuildCase {
   }
 
   /** Returns the bytes rebuilt. */
-  private static long awaitRebuild(AshlarFileSystem files, long rebuiltBefore, Activity meanwhile)
+  private long awaitRebuild(AshlarFileSystem files, long rebuiltBefore, Activity meanwhile)
       throws IOException {
     Predicate<ClusterStatus> complete =
         s ->
-            s.rebuild().doneBytes() > rebuiltBefore
+            rebuiltBytes > rebuiltBefore
                 && s.redundancy().missingBlocks() == 0
                 && s.redundancy().whole() == s.redundancy().chunks();
-    return await(files, complete, meanwhile).rebuild().doneBytes() - rebuiltBefore;
+    await(files, complete, meanwhile);
+    return rebuiltBytes - rebuiltBefore;
   }
 
-  private static ClusterStatus await(
+  private ClusterStatus await(
       AshlarFileSystem files, Predicate<ClusterStatus> condition, Activity meanwhile)
       throws IOException {
     long startNs = System.nanoTime();
     while (System.nanoTime() - startNs < TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
       meanwhile.run();
-      ClusterStatus status = files.status();
+      ClusterStatus status = poll(files);
       if (condition.test(status)) {
         return status;
       }
     }
     throw new IOException("Redundancy was not restored after " + TIMEOUT_SECONDS + " s");
+  }
+
+  private ClusterStatus poll(AshlarFileSystem files) throws IOException {
+    ClusterStatus status = files.status();
+    rebuiltBytes += status.rebuild().doneBytes() - (status.term() == term ? leaderBytes : 0);
+    leaderBytes = status.rebuild().doneBytes();
+    term = status.term();
+    return status;
   }
 
   private static void sleep() {
