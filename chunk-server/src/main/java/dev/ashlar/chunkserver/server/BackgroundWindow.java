@@ -14,7 +14,10 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class BackgroundWindow {
-  static final long PERIOD_MS = 500;
+  static final long PERIOD_MS = 1_000;
+
+  /** The end of the share is left for sending, decoding and writing the ranges in flight. */
+  private static final long DRAIN_MS = 100;
 
   /** Keeps a rebuild advancing under any client load. */
   private static final double MIN_SHARE = 0.25;
@@ -29,7 +32,7 @@ final class BackgroundWindow {
   /** The window's share of the period is the busy rate's share of the full rate. */
   BackgroundWindow(RebuildLimits limits, BooleanSupplier heavyLoad, LongSupplier leaderClockMs) {
     double share = (double) limits.busyBytesPerSecond() / limits.bytesPerSecond();
-    openMs = Math.round(PERIOD_MS * Math.clamp(share, MIN_SHARE, 1));
+    openMs = share >= 1 ? PERIOD_MS : Math.round(PERIOD_MS * Math.max(share, MIN_SHARE)) - DRAIN_MS;
     maxQueuedNs = limits.slowSource().toNanos() / 3;
     this.heavyLoad = heavyLoad;
     this.leaderClockMs = leaderClockMs;

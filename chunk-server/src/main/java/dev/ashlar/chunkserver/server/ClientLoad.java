@@ -10,9 +10,9 @@ final class ClientLoad {
   private static final int MIN_REQUEST_BYTES = 32 << 10;
 
   /** This many bytes within one interval are heavy load: 8 MiB or 256 requests a second. */
-  private static final int HEAVY_BYTES = 4 << 20;
+  private static final int HEAVY_BYTES = 8 << 20;
 
-  private static final long INTERVAL_NS = 500_000_000;
+  private static final long INTERVAL_NS = 1_000_000_000;
 
   private final LongSupplier clockNs;
   private long lastNs;

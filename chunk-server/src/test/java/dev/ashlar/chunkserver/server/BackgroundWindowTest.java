@@ -26,10 +26,10 @@ class BackgroundWindowTest {
   @CsvSource({
     "4096, 10, 256, 1000", // light load
     "1048576, 200, 256, 1000",
-    "4096, 2, 256, 250", // many requests
-    "1048576, 50, 256, 250", // many bytes
-    "1048576, 50, 1, 250", // the minimum share
-    "1048576, 50, 512, 500",
+    "4096, 2, 256, 150", // many requests
+    "1048576, 50, 256, 150", // many bytes
+    "1048576, 50, 1, 150", // the minimum share
+    "1048576, 50, 512, 400",
     "1048576, 50, 2048, 1000"
   })
   void openTimeFollowsTheLoadAndTheBusyRate(
@@ -52,15 +52,15 @@ class BackgroundWindowTest {
   @Test
   void opensAgainWhenTheLoadEnds() {
     load.note(8 * MIB);
-    assertEquals(300_000_000, window.delayNs(0));
-    nowMs += 500;
+    assertEquals(800_000_000, window.delayNs(0));
+    nowMs += 1_000;
     assertEquals(0, window.delayNs(0));
   }
 
   @Test
   void aReadIsNotDelayedIntoItsTimeout() {
     load.note(8 * MIB);
-    assertEquals(300_000_000, window.delayNs(1_000_000_000));
+    assertEquals(800_000_000, window.delayNs(1_000_000_000));
     assertEquals(0, window.delayNs(2_000_000_000));
   }
 
@@ -81,7 +81,7 @@ class BackgroundWindowTest {
     CompletableFuture<Long> startedMs = new CompletableFuture<>();
     load.note(8 * MIB);
     reads.execute(1, () -> startedMs.complete(nowMs));
-    assertEquals(10_500, startedMs.get(30, TimeUnit.SECONDS));
+    assertEquals(11_000, startedMs.get(30, TimeUnit.SECONDS));
     assertTrue(reads.stop());
   }
 }

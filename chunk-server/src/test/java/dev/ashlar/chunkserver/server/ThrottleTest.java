@@ -11,7 +11,7 @@ class ThrottleTest {
 
   @Test
   void lets_a_burst_pass_and_then_holds_the_rate() {
-    assertEquals(0, throttle.take(500));
+    assertEquals(0, throttle.take(1_000));
     assertEquals(0, throttle.take(100));
     assertEquals(100_000_000, throttle.take(500));
     assertEquals(600_000_000, throttle.take(1));
@@ -19,7 +19,7 @@ class ThrottleTest {
 
   @Test
   void is_slower_while_clients_are_served() {
-    assertEquals(0, throttle.take(500));
+    assertEquals(0, throttle.take(1_000));
     busy = true;
     assertEquals(0, throttle.take(100));
     assertEquals(1_000_000_000, throttle.take(1));
@@ -29,7 +29,7 @@ class ThrottleTest {
   void saves_no_more_than_a_burst_while_idle() {
     assertEquals(0, throttle.take(1_000));
     nowNs += 60_000_000_000L;
-    assertEquals(0, throttle.take(500));
+    assertEquals(0, throttle.take(1_000));
     assertEquals(0, throttle.take(1_000));
     assertEquals(1_000_000_000, throttle.take(1));
   }
