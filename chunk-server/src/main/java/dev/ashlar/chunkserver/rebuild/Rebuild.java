@@ -24,18 +24,15 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rebuild of one block onto a local disk. Ranges are read from all sources ahead of the one
- * being decoded. Every source byte is checked against checksums that are proven against the
- * committed root, and the result is sealed only if its own root is the committed one: wrong bytes
- * cannot become a block. If too few sources are whole, it is made slice by slice from what is good
- * of each, the old copy of the block itself included. One thread; memory is bounded by {@value
- * #AHEAD} + 1 ranges of the sources in use and a range or two of output, or all of it (8 MiB) if it
- * takes the place of a wrong one.
+ * The rebuild of one block onto a local disk. A range is read from all sources at once, while the
+ * previous one is written. Every source byte is checked against checksums that are proven against
+ * the committed root, and the result is sealed only if its own root is the committed one: wrong
+ * bytes cannot become a block. If too few sources are whole, it is made slice by slice from what is
+ * good of each, the old copy of the block itself included. One thread; memory is bounded by one
+ * range of the sources in use and a range or two of output, or all of it (8 MiB) if it takes the
+ * place of a wrong one.
  */
 public final class Rebuild {
-  /** Ranges on their way while one is decoded. */
-  private static final int AHEAD = 1;
-
   private final RebuildPlan plan;
   private final BlockStore disk;
   private final Peers peers;
@@ -221,28 +218,15 @@ public final class Rebuild {
   }
 
   private void copy(Sink out) throws AshlarException {
-    Deque<RangeRead> ahead = new ArrayDeque<>();
-    try {
-      long next = 0;
-      long made = 0;
-      while (made < plan.length()) {
-        while (ahead.size() <= AHEAD && next < plan.length()) {
-          int length = (int) Math.min(rangeBytes, plan.length() - next);
-          pause.take((long) length * (plan.needed() + 1));
-          RangeRead range = new RangeRead(plan, peers, wait, next, length);
-          ahead.add(range);
-          for (int slot = 0; slot < plan.needed() && damaged == null; slot++) {
-            range.start(sources.get(slot));
-          }
-          next += length;
+    for (long offset = 0; offset < plan.length(); offset += rangeBytes) {
+      int length = (int) Math.min(rangeBytes, plan.length() - offset);
+      pause.take((long) length * (plan.needed() + 1));
+      try (RangeRead range = new RangeRead(plan, peers, wait, offset, length)) {
+        for (int slot = 0; slot < plan.needed() && damaged == null; slot++) {
+          range.start(sources.get(slot));
         }
-        try (RangeRead range = ahead.remove()) {
-          made += range.length;
-          out.add(make(range));
-        }
+        out.add(make(range));
       }
-    } finally {
-      ahead.forEach(RangeRead::close);
     }
   }
 

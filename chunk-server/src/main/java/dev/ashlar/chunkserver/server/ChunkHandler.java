@@ -330,6 +330,9 @@ final class ChunkHandler implements RpcHandler {
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
     note(r);
+    if (isBackground(r) && BackgroundReads.replyUncached(request, r, disks.serving(r.disk()))) {
+      return;
+    }
     BlockBytes bytes = disks.serving(r.disk()).locate(r.block(), r.offset(), r.length());
     boolean passed = false;
     try {

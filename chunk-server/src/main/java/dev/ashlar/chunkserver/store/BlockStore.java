@@ -88,6 +88,17 @@ public interface BlockStore extends AutoCloseable {
   @Nullable BlockData readNow(BlockKey block, long offset, int length, ByteBuffer into)
       throws AshlarException;
 
+  /**
+   * Copies bytes of a sealed block from the device, bypassing the page cache. Blocks.
+   *
+   * @param into direct and page-aligned; its position advances past the bytes
+   * @return null if direct I/O cannot deliver the range: use {@link #locate} then
+   */
+  default @Nullable BlockData readUncached(BlockKey block, long offset, int length, ByteBuffer into)
+      throws AshlarException {
+    return null;
+  }
+
   /** VERSION_GONE if there is no such block, staged or sealed. The root of a staged block is 0. */
   BlockInfo stat(BlockKey block) throws AshlarException;
 

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -270,6 +271,13 @@ public final class DiskStore implements BlockStore {
       throws AshlarException {
     requireHealthy();
     return reader.readNow(block, offset, length, into);
+  }
+
+  @Override
+  public @Nullable BlockData readUncached(BlockKey block, long offset, int length, ByteBuffer into)
+      throws AshlarException {
+    return reading(() -> Optional.ofNullable(reader.readUncached(block, offset, length, into)))
+        .orElse(null);
   }
 
   @Override

@@ -273,6 +273,20 @@ final class RealSegmentFile implements SegmentFile {
     return reads != null && reads.read(into, position);
   }
 
+  @Override
+  public boolean readUncached(ByteBuffer into, long position) {
+    if (position % DirectAppender.PAGE != 0 || into.remaining() % DirectAppender.PAGE != 0) {
+      return false;
+    }
+    try (FileChannel direct = FileChannel.open(path, StandardOpenOption.READ, DirectOption.get())) {
+      direct.read(into, position);
+      return !into.hasRemaining();
+    } catch (IOException | UnsupportedOperationException e) {
+      LOG.debug("Cannot read {} with direct I/O", path, e);
+      return false;
+    }
+  }
+
   private FileChannel writer() throws IOException {
     FileChannel channel = writer;
     if (channel == null) {

@@ -41,6 +41,14 @@ public interface SegmentFile extends AutoCloseable {
   }
 
   /**
+   * Fills the rest of a page-aligned buffer from the device, bypassing the page cache. Returns
+   * false if that is impossible or fails; an ordinary read then tells whether the disk is at fault.
+   */
+  default boolean readUncached(ByteBuffer into, long position) {
+    return false;
+  }
+
+  /**
    * After this, what was written is on media. If it fails, nothing is known about any of it, and
    * asking again would lie.
    */

@@ -108,15 +108,7 @@ final class StoreReader {
     requireRange(key, offset, length);
     Hold hold = new Hold(state.leases.acquire());
     try {
-      RecentRows.Rows recent = state.recent.now();
-      BlockRow row = recent.get(key);
-      if (row == null) {
-        row = row(key);
-        if (row == null) {
-          throw gone(key);
-        }
-        state.recent.remember(recent, row);
-      }
+      BlockRow row = sealedRow(key);
       Part part = Part.of(row, offset, length);
       List<FileExtent> places = new ArrayList<>();
       for (Extent e : part.extents()) {
@@ -136,23 +128,54 @@ final class StoreReader {
     Leases<StoreState.Retired>.Lease lease = state.leases.acquire();
     try {
       BlockRow row = state.recent.now().get(key);
-      if (row == null) {
-        return null;
-      }
-      Part part = Part.of(row, offset, length);
-      int end = into.limit();
-      for (Extent e : part.extents()) {
-        BlockLog.Segment segment = state.log.segment(Address.segment(e.address()));
-        into.limit(into.position() + e.length());
-        if (segment == null || !segment.file().readCached(into, Address.position(e.address()))) {
-          return null;
-        }
-        into.limit(end);
-      }
-      return new BlockData(part.from, part.crcs(), row.length());
+      return row == null ? null : copy(Part.of(row, offset, length), into, SegmentFile::readCached);
     } finally {
       lease.run();
     }
+  }
+
+  /** See {@link BlockStore#readUncached}. */
+  @Nullable BlockData readUncached(BlockKey key, long offset, int length, ByteBuffer into)
+      throws IOException {
+    requireRange(key, offset, length);
+    Leases<StoreState.Retired>.Lease lease = state.leases.acquire();
+    try {
+      Part part = Part.of(sealedRow(key), offset, length);
+      return part.length() > into.remaining() ? null : copy(part, into, SegmentFile::readUncached);
+    } finally {
+      lease.run();
+    }
+  }
+
+  /** A way to fill a buffer from a segment that may be unavailable. */
+  private interface OptionalRead {
+    boolean fill(SegmentFile file, ByteBuffer into, long position);
+  }
+
+  private @Nullable BlockData copy(Part part, ByteBuffer into, OptionalRead read) {
+    int end = into.limit();
+    for (Extent e : part.extents()) {
+      BlockLog.Segment segment = state.log.segment(Address.segment(e.address()));
+      into.limit(into.position() + e.length());
+      if (segment == null || !read.fill(segment.file(), into, Address.position(e.address()))) {
+        return null;
+      }
+      into.limit(end);
+    }
+    return new BlockData(part.from, part.crcs(), part.row.length());
+  }
+
+  private BlockRow sealedRow(BlockKey key) throws IOException {
+    RecentRows.Rows recent = state.recent.now();
+    BlockRow row = recent.get(key);
+    if (row == null) {
+      row = row(key);
+      if (row == null) {
+        throw gone(key);
+      }
+      state.recent.remember(recent, row);
+    }
+    return row;
   }
 
   private FileExtent place(BlockKey key, Extent e, Hold hold) throws AshlarException {

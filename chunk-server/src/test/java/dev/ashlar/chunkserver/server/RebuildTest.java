@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.chunkserver.Damage;
 import dev.ashlar.chunkserver.rebuild.RebuildPlan;
@@ -27,6 +28,7 @@ import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -245,6 +247,36 @@ class RebuildTest {
     Stored stored = new Stored("rs-2-1", 2 * BlockLayout.BLOCK_BYTES);
     assertEquals("", stored.rebuild(1, stored.without(1), stored.chunk.roots).outcome());
     stored.assertRebuilt(1);
+  }
+
+  @Test
+  void largeRangesBypassThePageCacheAndAreStillVerified() throws Exception {
+    Queue<Long> cachedOffsets = new ConcurrentLinkedQueue<>();
+    f.stop(sources);
+    sources =
+        f.start(
+            f.config("sources", 9),
+            store ->
+                Detour.of(
+                    store,
+                    (method, arguments) -> {
+                      if (method.equals("locate")) {
+                        cachedOffsets.add((Long) arguments[1]);
+                      }
+                    }));
+    f.stop(target);
+    target = f.start(f.config("target", 1).withRebuild(ChunkServerConfig.RebuildLimits.DEFAULT));
+    Stored stored = new Stored("mirror-3", (2 << 20) + 700_001);
+    int bad = stored.firstSource(0);
+    Damage.flipBit(
+        f.disk("sources", bad),
+        Arrays.copyOf(stored.chunk.blocks[bad], BlockLayout.SLICE_BYTES),
+        4_000);
+    assertEquals("", stored.rebuild(0, stored.without(0), stored.chunk.roots).outcome());
+    stored.assertRebuilt(0);
+    assertEquals(stored.places.get(bad).disk(), f.master.bad(stored.key(bad)).disk());
+    assumeTrue(List.of("ext4", "xfs").contains(Files.getFileStore(dir).type()), "needs direct I/O");
+    assertEquals(List.of(2L << 20), List.copyOf(cachedOffsets), "only the unaligned tail");
   }
 
   @Test

@@ -50,6 +50,12 @@ public final class PayloadPool {
     return SHARED.take(bytes);
   }
 
+  /** As {@link #buffer}, but page-aligned; null if the size needs no slot or none is free. */
+  public static @Nullable ByteBuf alignedBuffer(int bytes) {
+    ByteBuf slot = bytes >= SLOT_BYTES / 2 && bytes <= SLOT_BYTES ? SHARED.lend(bytes) : null;
+    return slot == null ? null : Leaks.watched(slot);
+  }
+
   ByteBuf take(int bytes) {
     ByteBuf slot = bytes >= MIN_BYTES && bytes <= SLOT_BYTES ? lend(bytes) : null;
     return slot == null
