@@ -15,14 +15,18 @@ import org.jspecify.annotations.Nullable;
  * and what finds no slot, come from that pool. Thread-safe.
  */
 public final class PayloadPool {
-  /** The largest piece. */
+  /** The unit of allocation. */
   public static final int SLOT_BYTES = 1 << 20;
 
   /** The share of one server when a mount reads 1 MiB of a file with four data blocks. */
   private static final int MIN_BYTES = SLOT_BYTES / 4;
 
+  /** The largest piece, which takes both slots of a huge page. */
+  public static final int MAX_PIECE_BYTES = HugePages.BYTES;
+
   static final int SLOTS = Long.SIZE;
   private static final int SLOTS_PER_PAGE = HugePages.BYTES / SLOT_BYTES;
+  private static final long EVEN_SLOTS = 0x5555_5555_5555_5555L;
   private static final long TRIM_SECONDS = 3;
 
   /** Trimmed by the JDK's timer, a daemon: Netty's would keep a program from ending. */
@@ -57,7 +61,7 @@ public final class PayloadPool {
   }
 
   ByteBuf take(int bytes) {
-    ByteBuf slot = bytes >= MIN_BYTES && bytes <= SLOT_BYTES ? lend(bytes) : null;
+    ByteBuf slot = bytes >= MIN_BYTES && bytes <= MAX_PIECE_BYTES ? lend(bytes) : null;
     return slot == null
         ? PooledByteBufAllocator.DEFAULT.directBuffer(bytes, bytes)
         : Leaks.watched(slot);
@@ -67,23 +71,25 @@ public final class PayloadPool {
     if (pages == null) {
       pages = HugePages.map(SLOTS / SLOTS_PER_PAGE);
     }
-    int slot = Long.numberOfTrailingZeros(~lent); // the lowest, so that few pages are in use
+    boolean pair = bytes > SLOT_BYTES;
+    long free = pair ? ~(lent | lent >>> 1) & EVEN_SLOTS : ~lent;
+    int slot = Long.numberOfTrailingZeros(free); // the lowest, so that few pages are in use
     if (pages == null || slot == SLOTS) {
       return null;
     }
-    long bit = 1L << slot;
-    ByteBuf buffer = new LentBuffer(pages.slice(slot * SLOT_BYTES, bytes), () -> returned(bit));
+    long bits = (pair ? 3L : 1L) << slot;
+    ByteBuf buffer = new LentBuffer(pages.slice(slot * SLOT_BYTES, bytes), () -> returned(bits));
     if (resident == 0) {
       later.execute(this::trim);
     }
-    lent |= bit;
-    usedSinceTrim |= bit;
-    resident |= bit;
+    lent |= bits;
+    usedSinceTrim |= bits;
+    resident |= bits;
     return buffer.clear();
   }
 
-  private synchronized void returned(long bit) {
-    lent &= ~bit;
+  private synchronized void returned(long bits) {
+    lent &= ~bits;
   }
 
   /** Gives back the pages that nobody used since the last time. */

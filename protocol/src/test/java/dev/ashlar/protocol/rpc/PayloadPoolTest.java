@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.testing.JavaProcess;
 import io.netty.buffer.ByteBuf;
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,6 +51,29 @@ class PayloadPoolTest {
     }
     assertEquals(~0, held.getFirst().getInt(0), "Its neighbour on the page went long ago");
     held.getFirst().release();
+  }
+
+  private static long address(ByteBuf piece) {
+    return MemorySegment.ofBuffer(piece.nioBuffer(0, 1)).address();
+  }
+
+  @Test
+  void largePieceTakesAWholeFreePage() {
+    ByteBuf first = pool.take(SLOT_BYTES);
+    ByteBuf second = pool.take(SLOT_BYTES);
+    long base = address(first);
+    first.release();
+    List<ByteBuf> held =
+        List.of(
+            second,
+            pool.take(SLOT_BYTES + 1),
+            pool.take(SLOT_BYTES),
+            pool.take(SLOT_BYTES),
+            pool.take(PayloadPool.MAX_PIECE_BYTES));
+    assertEquals(
+        List.of(1L, 2L, 0L, 4L, 6L),
+        held.stream().map(piece -> (address(piece) - base) / SLOT_BYTES).toList());
+    held.forEach(ByteBuf::release);
   }
 
   @Test

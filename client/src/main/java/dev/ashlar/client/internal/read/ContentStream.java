@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ContentStream implements AutoCloseable {
   /** Bytes of one block asked for in one request. */
-  private static final int PIECE_BYTES = PayloadPool.SLOT_BYTES;
+  private static final int PIECE_BYTES = PayloadPool.MAX_PIECE_BYTES;
 
   /** Bounds the requests in flight when extents are tiny. */
   private static final int MAX_SEGMENTS = 48;

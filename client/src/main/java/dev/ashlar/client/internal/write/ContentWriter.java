@@ -27,9 +27,6 @@ import org.jspecify.annotations.Nullable;
  * into a mailbox.
  */
 public final class ContentWriter implements AutoCloseable {
-  /** Largest piece of a block in one request. */
-  private static final int LARGEST_PIECE = PayloadPool.SLOT_BYTES;
-
   /** Chunks that may be under way at a time. */
   private static final int MOST_CHUNKS = 4;
 
@@ -92,10 +89,18 @@ public final class ContentWriter implements AutoCloseable {
     this.resumable = resumable;
     this.coder = new StripeCoder(policy, services.codes().of(policy));
     this.sender = new ChunkSender(name, services, policy, places, committed);
-    this.largestBatch =
-        (int)
-            Math.max(1, Math.min(LARGEST_PIECE, memory / 4 / policy.width()) / policy.cellBytes());
+    this.largestBatch = Math.max(1, pieceBytes(memory / policy.width()) / policy.cellBytes());
     services.pool().spare(toMoveChunks());
+  }
+
+  /**
+   * Bytes of a block in one request. Fewer requests cost less CPU, but large batches displace the
+   * data that is kept in case a chunk must be sent again.
+   */
+  private static int pieceBytes(long memoryPerBlock) {
+    return memoryPerBlock >= 2L * BlockLayout.BLOCK_BYTES
+        ? PayloadPool.MAX_PIECE_BYTES
+        : (int) Math.min(PayloadPool.SLOT_BYTES, memoryPerBlock / 4);
   }
 
   /**
