@@ -47,6 +47,8 @@ final class JavaCommand {
           "-XX:CompileCommand=quiet",
           "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.Row*::*,0.005",
           "-XX:-C1UpdateMethodData", // C1 code runs for long, so it must not pay for profiling
+          "-XX:Tier3InvokeNotifyFreqLog=17", // nor for frequent checks of the thresholds
+          "-XX:Tier3BackedgeNotifyFreqLog=20",
           "-XX:Tier4InvocationThreshold=1000000",
           "-XX:Tier4MinInvocationThreshold=120000",
           "-XX:Tier4CompileThreshold=3000000",
