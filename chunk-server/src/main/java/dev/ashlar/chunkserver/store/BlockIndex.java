@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class BlockIndex {
   private static final char POSITION = 'p';
+  private static final char DAMAGE = 'd';
 
   @FunctionalInterface
   interface RowVisitor {
@@ -152,6 +153,17 @@ final class BlockIndex {
 
   void position(long address) throws IOException {
     byte[] key = IndexKeys.meta(POSITION);
+    store.put(key, number(key, address));
+  }
+
+  /** See {@link StoreState#damagedUpTo}. */
+  long damagedUpTo(OrderedStore.View view) throws IOException {
+    byte[] key = IndexKeys.meta(DAMAGE);
+    return number(key, view.get(key), 0);
+  }
+
+  void damagedUpTo(long address) throws IOException {
+    byte[] key = IndexKeys.meta(DAMAGE);
     store.put(key, number(key, address));
   }
 

@@ -75,6 +75,7 @@ final class Recovery {
   void run(StoreCore core) throws IOException {
     NavigableMap<Integer, Segment> files = files();
     long position = Math.max(0, index.position(index.committed()));
+    state.damagedUpTo = index.damagedUpTo(index.committed());
     log.knowSynced(position);
     log.neverBelow(Address.segment(position) + 1);
     for (Segment segment : files.values()) {
@@ -85,6 +86,9 @@ final class Recovery {
     for (Segment segment : files.tailMap(Address.segment(position)).values()) {
       long from = segment.id() == Address.segment(position) ? Address.position(position) : 0;
       replay(segment, Math.max(from, BlockLog.FILE_HEADER), segment.id() == files.lastKey());
+    }
+    if (state.damagedUpTo > 0) {
+      index.damagedUpTo(state.damagedUpTo); // the next replay starts after the damage
     }
     settle(core);
     index.commit();

@@ -70,6 +70,8 @@ class DiskJournalsTest {
     CrashLife life = CrashLife.begin(image, KIND);
     try {
       assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
+      life = life.afterClose();
+      assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
     } finally {
       life.end();
     }
