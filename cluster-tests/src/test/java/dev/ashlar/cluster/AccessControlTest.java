@@ -13,6 +13,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ChangeWatcher;
+import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileChange;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
@@ -228,6 +229,21 @@ class AccessControlTest {
       fs.reencode(inode, "mirror-3", (_, _) -> {});
       assertEquals(0, fs.usage(inode).usage().foreignBytes());
       assertArrayEquals(content, get(admin, "/tmp/writer/f"));
+    }
+  }
+
+  @Test
+  void reencodingKeepsNeighborsInAPackThatHaveTheirOwnTokens() throws Exception {
+    try (AshlarFileSystem fs = cluster.connect(cluster.issue(user("packer")))) {
+      FileBatch batch = new FileBatch(fs, fs.resolve("/tmp").attr().inode(), 0600);
+      batch.add("left", packed(1));
+      batch.add("right", packed(2));
+      fs.reencode(
+          batch.commit().stream().map(file -> file.attr().inode()).toList(),
+          "mirror-3",
+          (_, _) -> {});
+      assertArrayEquals(packed(1), get(admin, "/tmp/left"));
+      assertArrayEquals(packed(2), get(admin, "/tmp/right"));
     }
   }
 
@@ -614,8 +630,7 @@ class AccessControlTest {
             cluster.connect(cluster.issue(user("follower").withReadOnly(true)))) {
       FileHandle file =
           writer.create(writer.resolve("/tmp").attr().inode(), "journaled", 0644, true, "");
-      byte[] content = FixtureJournal.write(writer, file);
-      assertTrue(admin.journals().stream().anyMatch(journal -> journal.inode() == file.inode()));
+      byte[] content = FixtureJournal.write(writer, file, admin);
       assertArrayEquals(content, get(reader, "/tmp/journaled"));
       fails(ErrorCode.PERMISSION, () -> writer.salvageJournal(file.inode()));
     }

@@ -18,25 +18,42 @@ final class FixtureJournal {
   /** Takes the cluster's address. The cluster must be killed before it recovers the journal. */
   public static void main(String[] args) throws IOException {
     AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(args[0]));
-    write(fs, fs.create(Attr.ROOT, NAME, 0644, true, ""));
+    create(fs);
     Runtime.getRuntime().halt(fs.journals().size() == 1 ? 0 : 1);
   }
 
+  /** Creates the file that {@link #verify} checks. */
+  static FileHandle create(AshlarFileSystem fs) throws IOException {
+    FileHandle file = fs.create(Attr.ROOT, NAME, 0644, true, "");
+    write(fs, file, fs);
+    return file;
+  }
+
   /** Returns the synced content. An unsynced write follows it, so the writer does not commit. */
-  static byte[] write(AshlarFileSystem fs, FileHandle file) throws IOException {
+  static byte[] write(AshlarFileSystem fs, FileHandle file, AshlarFileSystem admin)
+      throws IOException {
     for (int i = 0; i < FSYNCS; i++) {
       fs.append(file, ByteBuffer.wrap(content(), i * BYTES, BYTES));
       fs.force(file);
     }
-    fs.write(file, 0, ByteBuffer.allocate(10));
-    return content();
+    for (int attempt = 0;
+        attempt < 300;
+        attempt++) { // on a slow machine the journal may have ended
+      fs.write(file, 0, ByteBuffer.wrap(content(), 0, BYTES));
+      fs.force(file);
+      fs.write(file, 0, ByteBuffer.allocate(10));
+      if (admin.journals().stream().anyMatch(journal -> journal.inode() == file.inode())) {
+        return content();
+      }
+    }
+    throw new AssertionError("No fsync used a journal");
   }
 
   static void verify(AshlarFileSystem fs) throws IOException {
     FixtureFiles.expect(fs, NAME, content());
   }
 
-  private static byte[] content() {
+  static byte[] content() {
     return FixtureFiles.bytes(10, FSYNCS * BYTES);
   }
 }

@@ -19,11 +19,13 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -39,6 +41,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -448,6 +451,33 @@ class MutableFilesTest {
         });
     assertArrayEquals(Arrays.copyOf(model, 100 * KIB), committed(handle.inode()));
     assertArrayEquals(Arrays.copyOf(model, 100 * KIB), read(handle));
+  }
+
+  @Test
+  void relocationKeepsARangeWhoseStartIsDeadAfterAFailedRead() throws IOException {
+    byte[] model = bytes(100 * KIB);
+    FileHandle handle = create("f", "", model);
+    fs.release(handle);
+    AtomicBoolean refreshed = new AtomicBoolean();
+    client.intercept((request, forward) -> {
+      if (request instanceof ChunkRequest.ReadBlock && !refreshed.get()) {
+        return InterceptedClient.failure(ErrorCode.BAD_TOKEN, "expired");
+      }
+      if (request instanceof ExtentRequest.GetLiveRanges && !refreshed.getAndSet(true)) {
+        var rest = List.of(new ExtentReply.Range(KIB, model.length - KIB));
+        return forward
+            .get()
+            .thenApply(reply ->
+                new RpcReply(
+                    new ExtentReply.LiveRanges(
+                        ((ExtentReply.LiveRanges) reply.message()).chunk(), rest),
+                    reply.payload()));
+      }
+      return forward.get();
+    });
+    fs.reencode(handle.inode(), "mirror-3", (_, _) -> {});
+    assertTrue(refreshed.get());
+    assertArrayEquals(model, committed(handle.inode()));
   }
 
   @Test

@@ -6,8 +6,10 @@ import dev.ashlar.client.internal.read.ExtentSource;
 import dev.ashlar.client.internal.write.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.BlockToken;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -74,16 +76,23 @@ final class GatheringReader implements ExtentSource {
   }
 
   /**
-   * The bytes between two extents of one chunk; negative if they overlap or lie in different
-   * chunks.
+   * The bytes between two extents of one chunk; negative if they overlap or cannot be read with one
+   * token.
    */
   private static long gap(Extent first, Extent second) {
     boolean sameChunk =
         !first.isHole()
             && !second.isHole()
             && first.chunk().id() == second.chunk().id()
-            && first.chunk().place().version() == second.chunk().place().version();
+            && first.chunk().place().version() == second.chunk().place().version()
+            && sameGrant(first.chunk().place().token(), second.chunk().place().token());
     return sameChunk ? second.chunkOffset() - first.chunkOffset() - first.length() : -1;
+  }
+
+  /** A token for ranges shows the bytes of other tokens as zeros. */
+  private static boolean sameGrant(BlockToken first, BlockToken second) {
+    return (first.rights() != BlockToken.READ_RANGES && second.rights() != BlockToken.READ_RANGES)
+        || Arrays.equals(first.mac(), second.mac());
   }
 
   long streamLength() {

@@ -180,12 +180,20 @@ final class Relocator {
 
   /** The content of one new chunk. A source that is deleted meanwhile becomes unused padding. */
   private final class Copy implements ExtentSource {
+    /**
+     * What to read. A refresh replaces or drops whole chunks, as {@link GatheringReader} requires.
+     */
     private final RangeMap<Extent> sources = new RangeMap<>();
+
+    /** The parts of the sources that every refresh found live. Only these are repointed. */
+    private final RangeMap<Extent> movable = new RangeMap<>();
+
     private long length;
 
     Copy(List<Extent> extents) {
       for (Extent extent : extents) {
         sources.put(extent.movedTo(length));
+        movable.put(extent.movedTo(length));
         length += extent.length();
       }
     }
@@ -220,11 +228,14 @@ final class Relocator {
               : StoredChunk.of(live.chunk());
       for (Extent source : sources.toList()) {
         if (!source.isHole() && source.chunk().id() == old.chunk()) {
-          sources.put(Extent.hole(source.offset(), source.end()));
+          sources.put(new Extent(source.offset(), source.end(), fresh, source.chunkOffset()));
+        }
+      }
+      for (Extent source : movable.toList()) {
+        if (source.chunk().id() == old.chunk()) {
+          movable.remove(source.offset(), source.end());
           if (live != null && fresh != null) {
-            keepLiveParts(
-                new Extent(source.offset(), source.end(), fresh, source.chunkOffset()),
-                live.ranges());
+            keepLiveParts(source, live.ranges());
           }
         }
       }
@@ -238,26 +249,24 @@ final class Relocator {
         long from = Math.max(source.offset(), range.offset() + shift);
         long to = Math.min(source.end(), range.offset() + range.length() + shift);
         if (from < to) {
-          sources.put(source.slice(from, to));
+          movable.put(source.slice(from, to));
         }
       }
     }
 
     List<ExtentCommand.Move> moves(int slot) {
       List<ExtentCommand.Move> moves = new ArrayList<>();
-      for (Extent source : sources.toList()) {
-        if (!source.isHole()) {
-          ChunkPlace from = source.chunk().place();
-          moves.add(
-              new ExtentCommand.Move(
-                  from.group(),
-                  from.chunk(),
-                  from.version(),
-                  source.chunkOffset(),
-                  source.length(),
-                  slot,
-                  source.offset()));
-        }
+      for (Extent source : movable.toList()) {
+        ChunkPlace from = source.chunk().place();
+        moves.add(
+            new ExtentCommand.Move(
+                from.group(),
+                from.chunk(),
+                from.version(),
+                source.chunkOffset(),
+                source.length(),
+                slot,
+                source.offset()));
       }
       return moves;
     }
