@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
@@ -150,6 +151,27 @@ final class MetadataRecoveryTest {
           "the rebuild",
           () -> holders(fs).containsAll(holders) && fs.status().redundancy().missingBlocks() == 0);
       expect(fs, "kept");
+    }
+  }
+
+  @Test
+  void journalInABackupIsRecoveredAfterTheRestore() throws Exception {
+    Path backup = dir.resolve("backup");
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      FileHandle file = FixtureJournal.create(fs);
+      List.of(1, 2, 3).forEach(cluster::stopServer);
+      fs.abort(file);
+      cluster.run("metadata", "backup", backup.toString()).mustSucceed();
+      assertFalse(fs.journals().isEmpty());
+      cluster.stopMasters();
+      LocalCluster.deleteTree(cluster.masterDir(1));
+      RestoredDirectory.create(backup, cluster.masterDir(1));
+      cluster.start();
+      fs.recovery(new RecoveryRequest.Accept(), MasterReply.Text.class);
+      InProcessCluster.await("the journal's recovery", () -> fs.journals().isEmpty());
+      FixtureJournal.verify(fs);
     }
   }
 

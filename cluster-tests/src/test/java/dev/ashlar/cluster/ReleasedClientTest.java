@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;
@@ -71,6 +72,19 @@ final class ReleasedClientTest {
     assertEquals(1, refused.exit());
     assertEquals("", refused.out());
     assertTrue(refused.err().contains("client"), refused.err());
+  }
+
+  @Test
+  void releasedClientSeesJournaledWrites() throws Exception {
+    try (AshlarFileSystem fs = cluster.connect()) {
+      FileHandle file = FixtureJournal.create(fs);
+      String listing =
+          java(releasedJars(), MAIN, "ls", "-l", "--cluster", cluster.address(), "/journaled")
+              .mustSucceed()
+              .out();
+      assertTrue(listing.contains(" " + FixtureJournal.content().length + " "), listing);
+      fs.abort(file);
+    }
   }
 
   private static void checkApi(String classPath) throws URISyntaxException {
