@@ -51,7 +51,9 @@ final class HttpOption {
       throws UsageException {
     List<Setting> names = arguments.list(NAMES);
     arguments.show(NAMES, names.stream().map(Setting::text).toList());
-    return parse(arguments.optional(NAME), defaultPort, names, host(ownAddress));
+    Setting address = arguments.optional(NAME);
+    arguments.show(NAME, List.of(address == null ? OFF : address.text()));
+    return parse(address, defaultPort, names, host(ownAddress));
   }
 
   /** For a gateway or a mount. Null if HTTP is off. */
