@@ -44,12 +44,17 @@ final class Namespace {
     if (path.getFileSystem() != existing.getFileSystem()) {
       throw Errors.failure(path, "A hard link cannot cross file systems");
     }
-    long inode = Lookup.attr(existing, false).inode();
+    Attr target = Lookup.attr(existing, false);
     Lookup.Entry entry = Lookup.newEntry(path);
     if (Lookup.find(path) != null) {
       throw new FileAlreadyExistsException(path.toString());
     }
-    Errors.run(path, () -> path.getFileSystem().client().link(inode, entry.parent(), entry.name()));
+    if (target.isDirectory()) {
+      throw Errors.failure(existing, "A directory cannot have a hard link");
+    }
+    Errors.run(
+        path,
+        () -> path.getFileSystem().client().link(target.inode(), entry.parent(), entry.name()));
   }
 
   static void delete(ClusterPath path) throws IOException {
