@@ -200,7 +200,9 @@ class FileCommandsTest {
       }
       assertEquals(0, worker.unknown());
       worker.verifyAll();
-      run(0, "put", Files.writeString(dir.resolve("f"), "x"), "/model/file-0");
+      String victim =
+          fs.stream(fs.resolve("/model").attr().inode()).findFirst().orElseThrow().name();
+      run(0, "put", Files.writeString(dir.resolve("f"), "x"), "/model/" + victim);
       assertThrows(AssertionError.class, worker::verifyAll);
     }
   }
