@@ -11,7 +11,7 @@ WIDTH = 860
 ROW = 26
 TOP = 56
 PARITY_X = 460
-PIXELS_PER_DOUBLING = 60
+PIXELS_PER_DOUBLING = 150
 
 
 def ratios() -> list[tuple[str, float, float]]:
@@ -34,7 +34,7 @@ def draw(rows: list[tuple[str, float, float]]) -> list[str]:
         '<text x="10" y="22" font-weight="bold">Ashlar relative to its peer '
         "(right is better; log scale; black marks are goals)</text>",
     ]
-    for tick in (0.5, 1, 2, 4, 8, 16, 32, 64):
+    for tick in (0.5, 1, 2, 4):
         svg.append(f'<path d="M{x_of(tick)} {TOP - 4}V{height - 10}" stroke="{"#555" if tick == 1 else "#ddd"}"/>')
         svg.append(f'<text x="{x_of(tick)}" y="{TOP - 10}" text-anchor="middle">{tick}x</text>')
     for index, (name, ratio, goal) in enumerate(rows):
