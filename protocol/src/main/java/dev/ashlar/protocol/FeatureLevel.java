@@ -14,8 +14,11 @@ public final class FeatureLevel {
   /** Adds the fsync journal and access control. */
   public static final int JOURNAL = 3;
 
+  /** Adds stepwise changes of large files, and breaking a lease. */
+  public static final int STEPWISE = 4;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = JOURNAL;
+  public static final int LATEST = STEPWISE;
 
   private FeatureLevel() {}
 

@@ -14,6 +14,7 @@ public final class FeatureGate {
   private static final int FIRST_LEVEL_2_TAG = 1000;
 
   private static final int FIRST_LEVEL_3_TAG = 2000;
+  private static final int FIRST_LEVEL_4_TAG = 3000;
 
   private FeatureGate() {}
 
@@ -26,7 +27,10 @@ public final class FeatureGate {
     if (setsLevel || tag < FIRST_LEVEL_2_TAG) {
       return FeatureLevel.INITIAL;
     }
-    return tag < FIRST_LEVEL_3_TAG ? FeatureLevel.EXTENTS : FeatureLevel.JOURNAL;
+    if (tag < FIRST_LEVEL_3_TAG) {
+      return FeatureLevel.EXTENTS;
+    }
+    return tag < FIRST_LEVEL_4_TAG ? FeatureLevel.JOURNAL : FeatureLevel.STEPWISE;
   }
 
   /** The answer to a command that needs more than {@code level}. */
