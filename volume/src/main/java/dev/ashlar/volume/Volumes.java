@@ -7,7 +7,6 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -32,16 +31,10 @@ public final class Volumes {
   /** Memory for the buffered writes and cached map pages of a process. */
   public static final long DEFAULT_MEMORY_BYTES = 160L << 20;
 
-  /** Long enough for a gateway to detach after its last client has disconnected. */
-  private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
-
-  /** Long enough for the lease of a dead gateway to expire, also across a master failover. */
-  private static final Duration TAKEOVER_WAIT = Duration.ofSeconds(35);
-
   private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final World world;
-  private final String process;
+  private final Attacher attacher;
   private final Duration ioTimeout;
 
   /** The initial content of a volume. */
@@ -58,9 +51,9 @@ public final class Volumes {
   public Volumes(AshlarFileSystem fs, World world, String process, Duration ioTimeout) {
     this.fs = fs;
     this.world = world;
-    this.process = process;
     this.ioTimeout = ioTimeout;
     catalog = new Catalog(fs, world);
+    attacher = new Attacher(catalog, process, ioTimeout);
   }
 
   /** Fails if the cluster cannot be reached, or needs {@code ashlar upgrade} first. */
@@ -127,8 +120,8 @@ public final class Volumes {
     catalog.requireAbsent(name);
     try (Unfinished file = new Unfinished(name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
-      LeasedLog log = LeasedLog.acquire(catalog, name, inode, process);
-      try (AttachedVolume volume = serve(name, log, () -> DEFAULT_MEMORY_BYTES, true)) {
+      LeasedLog log = attacher.leaseNew(name, inode);
+      try (AttachedVolume volume = attacher.serve(name, log, () -> DEFAULT_MEMORY_BYTES, true)) {
         volume.resize(content.writeTo(volume));
       }
       file.publish(name, false);
@@ -137,7 +130,7 @@ public final class Volumes {
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
-    return serve(name, lease(name, TAKEOVER_WAIT), memoryBytes, false);
+    return attacher.serve(name, attacher.lease(name, Attacher.TAKEOVER_WAIT), memoryBytes, false);
   }
 
   /** Attaches a snapshot, or a volume as of its last commit. Later writes are not visible. */
@@ -152,67 +145,6 @@ public final class Volumes {
       log.close();
       throw e;
     }
-  }
-
-  private AttachedVolume serve(
-      VolumeName name, LeasedLog log, LongSupplier memoryBytes, boolean format)
-      throws AshlarException {
-    try {
-      World.Signal batchFull = world.signal();
-      VolumeConfig config =
-          VolumeConfig.standard(world, reserveBytes(log), memoryBytes, batchFull::raise);
-      Volume volume =
-          format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
-      Maintenance maintenance = new Maintenance(catalog, name, log, volume, batchFull);
-      maintenance.start();
-      return new AttachedVolume(
-          volume, world, ioTimeout, log::close, new AttachedVolume.Writing(log, maintenance));
-    } catch (AshlarException | RuntimeException e) {
-      log.close();
-      throw e;
-    }
-  }
-
-  /** Estimates the reserve: chunk servers keep one block free, and masters about 1 % net. */
-  private long reserveBytes(LeasedLog log) throws AshlarException {
-    long chunkBytes = Policy.parse(fs.getattr(log.inode()).policy()).chunkBytes();
-    return Math.max(chunkBytes, fs.statfs().rawBytes() / 100);
-  }
-
-  private LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {
-    requireKind(name, false);
-    Deadline deadline = new Deadline(world, wait);
-    do {
-      Optional<LeasedLog> log = tryLease(name);
-      if (log.isPresent()) {
-        return log.get();
-      }
-    } while (deadline.pause());
-    throw attached(name);
-  }
-
-  private Optional<LeasedLog> tryLease(VolumeName name) throws AshlarException {
-    long inode = identity(name);
-    if (fs.leaseHolder(inode).isPresent()) {
-      return Optional.empty();
-    }
-    try {
-      return Optional.of(LeasedLog.acquire(catalog, name, inode, process));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.LEASE_LOST && e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty(); // another writer, or a rollback, was faster
-    }
-  }
-
-  private AshlarException attached(VolumeName name) throws AshlarException {
-    return new AshlarException(
-        ErrorCode.LEASE_LOST,
-        name.title()
-            + " is attached by "
-            + catalog.writer(identity(name)).orElse("another process")
-            + "; disconnect its clients first. If that process has died, try again in 15 seconds");
   }
 
   /** Changes the size. An attached volume can only grow, and its gateway does that on request. */
@@ -237,7 +169,11 @@ public final class Volumes {
       }
       catalog.removeAttribute(identity(name), Catalog.GROW_TO);
       try (AttachedVolume volume =
-          serve(name, lease(name, DETACH_WAIT), () -> DEFAULT_MEMORY_BYTES, false)) {
+          attacher.serve(
+              name,
+              attacher.lease(name, Attacher.DETACH_WAIT),
+              () -> DEFAULT_MEMORY_BYTES,
+              false)) {
         volume.resize(size);
       }
     }
@@ -245,20 +181,21 @@ public final class Volumes {
 
   private void grow(VolumeName name, long size) throws AshlarException {
     long inode = identity(name);
-    Deadline deadline = new Deadline(world, TAKEOVER_WAIT);
+    Deadline deadline = new Deadline(world, Attacher.TAKEOVER_WAIT);
     catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
     try {
       do {
-        Optional<LeasedLog> log = tryLease(name);
+        Optional<LeasedLog> log = attacher.tryLease(name);
         if (log.isPresent()) {
-          serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false)
+          attacher
+              .serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false)
               .close(); // attaching applies the request
         }
         if (info(name).sizeBytes() >= size) {
           return;
         }
       } while (deadline.pause());
-      throw attached(name);
+      throw attacher.attached(name);
     } finally {
       catalog.removeAttribute(inode, Catalog.GROW_TO);
     }
@@ -272,7 +209,7 @@ public final class Volumes {
       fs.unlink(catalog.directory(), name.toString());
       return;
     }
-    try (LeasedLog _ = lease(name, DETACH_WAIT)) {
+    try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
       List<MasterReply.Entry> snapshots = catalog.snapshots(name);
       if (!snapshots.isEmpty()) {
         throw new AshlarException(
@@ -309,9 +246,9 @@ public final class Volumes {
     requireKind(snapshot, true);
     var _ = catalog.get(snapshot);
     VolumeName name = snapshot.withoutSnapshot();
-    try (LeasedLog old = lease(name, DETACH_WAIT);
+    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
         Unfinished file = new Unfinished(name);
-        LeasedLog log = LeasedLog.acquire(catalog, name, cloneLog(snapshot, file.name), process)) {
+        LeasedLog log = attacher.leaseNew(name, cloneLog(snapshot, file.name))) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       Volume.open(log, VolumeConfig.standard(world, 0, () -> DEFAULT_MEMORY_BYTES, () -> {}))
           .skipLogTo(old.size());
