@@ -1,0 +1,134 @@
+package dev.ashlar.volume.cli;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.Volume;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.apache.commons.cli.Option;
+import org.jspecify.annotations.Nullable;
+
+/** One run of a {@link VolumeAction}: its operands, counted from 0, and its connection. */
+public final class VolumeCall implements AutoCloseable {
+  static final String STANDARD_STREAM = "-";
+  static final Option POLICY =
+      VolumeAction.option("policy", "POLICY", "redundancy, such as rs-4-2; default: the cluster's");
+  public static final Option JSON = VolumeAction.flag("json", "print JSON");
+
+  private static final int SECTOR_BYTES = 512;
+  private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
+
+  private final Invocation in;
+  private @Nullable Connection connection;
+
+  VolumeCall(Invocation in) {
+    this.in = in;
+  }
+
+  public Invocation invocation() {
+    return in;
+  }
+
+  public Terminal terminal() {
+    return in.terminal();
+  }
+
+  public boolean has(String option) {
+    return in.has(option);
+  }
+
+  /** Connects to the cluster on first use. */
+  public Volumes volumes() throws UsageException, IOException {
+    if (connection == null) {
+      connection = Connection.open(in);
+    }
+    String process =
+        "ashlar volume "
+            + in.operands().getFirst()
+            + " (pid "
+            + ProcessHandle.current().pid()
+            + ")";
+    return new Volumes(connection.fs(), RealWorld.INSTANCE, process, IO_TIMEOUT);
+  }
+
+  public String operand(int index) {
+    return in.operands().get(index + 1);
+  }
+
+  /** An operand that names a volume or a snapshot. */
+  public VolumeName name(int index) throws UsageException {
+    return parseName(operand(index), operand(index).contains("@"));
+  }
+
+  VolumeName volume(int index) throws UsageException {
+    return parseName(operand(index), false);
+  }
+
+  VolumeName snapshot(int index) throws UsageException {
+    return parseName(operand(index), true);
+  }
+
+  private static VolumeName parseName(String text, boolean snapshot) throws UsageException {
+    try {
+      VolumeName name = VolumeName.parse(text);
+      Volumes.requireKind(name, snapshot);
+      return name;
+    } catch (AshlarException e) {
+      throw new UsageException(e.getMessage(), e);
+    }
+  }
+
+  long size(int index) throws UsageException {
+    String text = operand(index);
+    try {
+      long size = Sizes.parse(text);
+      Volume.checkSize(size);
+      if (size % SECTOR_BYTES != 0) {
+        throw new UsageException(
+            "The size "
+                + text
+                + " is not a multiple of 512 bytes; the next one is "
+                + Math.ceilDiv(size, SECTOR_BYTES) * SECTOR_BYTES);
+      }
+      return size;
+    } catch (IllegalArgumentException | AshlarException e) {
+      throw new UsageException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** Empty for the default policy. */
+  String policy() throws UsageException {
+    String text = in.text("policy");
+    try {
+      return text == null ? "" : Policy.parse(text).toString();
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--policy: " + e.getMessage(), e);
+    }
+  }
+
+  static Path imagePath(String file) throws FailedException {
+    Path path = Path.of(file);
+    if (Files.isDirectory(path)) {
+      throw new FailedException("'" + file + "' is a directory; name an image file");
+    }
+    return path;
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (connection != null) {
+      connection.close();
+    }
+  }
+}
