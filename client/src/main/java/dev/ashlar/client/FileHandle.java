@@ -56,6 +56,13 @@ public final class FileHandle implements Closeable {
     return file.size();
   }
 
+  /** Starts uploading buffered writes, so that the next fsync has less to wait for. */
+  public void startUpload() {
+    if (file instanceof MutableFile mutable) {
+      mutable.flushBuffer();
+    }
+  }
+
   /**
    * Syncs the file and gives its lease back, like {@link AshlarFileSystem#release}. Does nothing if
    * the handle is closed already.

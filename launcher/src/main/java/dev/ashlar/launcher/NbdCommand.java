@@ -15,6 +15,7 @@ import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.nbd.CacheMode;
 import dev.ashlar.volume.nbd.Exports;
 import dev.ashlar.volume.nbd.NbdServer;
 import dev.ashlar.volume.nbd.VolumeExports;
@@ -58,9 +59,9 @@ final class NbdCommand implements CliCommand {
   public String details() {
     return """
     Exports each volume as NAME and each snapshot, read-only, as NAME@SNAP. Runs in the foreground
-    and stores nothing locally. One gateway writes a volume at a time; another can take over about
-    15 seconds after it dies. With --credentials, NBD clients need TLS and a certificate of the
-        cluster. Without them there is no authentication.
+    and stores nothing locally. A write is answered once it is durable. One gateway writes a volume
+    at a time, and any number can read it. With --credentials, NBD clients need TLS and a
+    certificate of the cluster. Without them there is no authentication.
     """;
   }
 
@@ -77,6 +78,12 @@ final class NbdCommand implements CliCommand {
             "with --socket: rely on its file permissions instead of certificates")
         .addOption(
             null, "read-only", false, "refuse writes; serve each volume as it was when attached")
+        .addOption(
+            value(
+                "cache",
+                "MODE",
+                "writethrough (default) answers a write once it is durable; writeback answers from"
+                    + " memory and is unsafe with a client that reconnects"))
         .addOption(
             value(
                 "memory",
@@ -107,6 +114,7 @@ final class NbdCommand implements CliCommand {
     SocketAddress address = address(in);
     String where = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
     long memory = memory(in);
+    CacheMode cache = cache(in);
     HttpSettings http = HttpOption.read(in);
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
     Logs.toStandardError();
@@ -122,7 +130,7 @@ final class NbdCommand implements CliCommand {
       }
       boolean readOnly =
           in.has("read-only") || (credentials != null && credentials.identity().readOnly());
-      VolumeExports exports = new VolumeExports(volumes, readOnly, memory);
+      VolumeExports exports = new VolumeExports(volumes, readOnly, memory, cache);
       Credentials tls = in.has("no-tls") ? null : fs.credentials();
       NbdServer server = listen(address, where, exports, tls);
       if (monitor != null) {
@@ -189,6 +197,16 @@ final class NbdCommand implements CliCommand {
     } catch (UnknownHostException e) {
       throw new UsageException("--listen: the host of '" + text + "' is unknown", e);
     }
+  }
+
+  private static CacheMode cache(Invocation in) throws UsageException {
+    String text = in.text("cache", "writethrough");
+    return switch (text) {
+      case "writethrough" -> CacheMode.WRITETHROUGH;
+      case "writeback" -> CacheMode.WRITEBACK;
+      default ->
+          throw new UsageException("--cache takes writethrough or writeback, not '" + text + "'");
+    };
   }
 
   private static long memory(Invocation in) throws UsageException {

@@ -8,8 +8,9 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
-import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * partition and the token is still there, nobody else has attached: the lease is taken again and
  * the failed call reports RETRY. Otherwise this writer is fenced for good.
  */
-final class LeasedLog implements LogFile, AutoCloseable {
+final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
 
   private final Catalog catalog;
@@ -30,9 +31,17 @@ final class LeasedLog implements LogFile, AutoCloseable {
   private final VolumeName name;
   private final String token;
   private final ReentrantLock renewal = new ReentrantLock();
+
+  /** Makes testing the size of a handle and appending to it one step. */
+  private final ReentrantLock appendLock = new ReentrantLock();
+
   private volatile FileHandle handle;
   private volatile long committedSize;
   private volatile long writtenSize;
+
+  /** The end of the last {@link #write}; the handle may hold more from {@link #writeAhead}. */
+  private long syncSize;
+
   private volatile boolean reserveAllowed;
   private boolean reserveWasUsed;
   private volatile boolean fenced;
@@ -53,6 +62,7 @@ final class LeasedLog implements LogFile, AutoCloseable {
     token = catalog.newToken() + " " + writer;
     committedSize = handle.size();
     writtenSize = committedSize;
+    syncSize = committedSize;
   }
 
   /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
@@ -98,14 +108,48 @@ final class LeasedLog implements LogFile, AutoCloseable {
 
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
-    long end = Math.max(writtenSize, offset + source.remaining());
-    writtenSize = end;
-    change(current -> {
+    syncSize = offset + source.remaining();
+    change(current -> append(current, offset, source));
+  }
+
+  private void append(FileHandle target, long offset, ByteBuffer source) throws AshlarException {
+    appendLock.lock();
+    try {
       // A handle keeps its data after a failure. Writing it again would take twice the space.
-      if (offset >= current.size()) {
-        fs.write(current, offset, source);
+      if (offset >= target.size()) {
+        writtenSize = Math.max(writtenSize, offset + source.remaining());
+        fs.write(target, offset, source);
       }
-    });
+    } finally {
+      appendLock.unlock();
+    }
+  }
+
+  @Override
+  public long receivedBytes() {
+    return handle.size();
+  }
+
+  @Override
+  public void writeAhead(long offset, List<ByteBuffer> batches) {
+    if (!appendLock.tryLock()) {
+      return;
+    }
+    try {
+      // The lock also keeps these batches from being committed, and their buffers from being
+      // reused.
+      FileHandle current = handle;
+      if (current.size() == offset) {
+        for (ByteBuffer batch : batches) {
+          append(current, current.size(), batch);
+        }
+        current.startUpload();
+      }
+    } catch (AshlarException e) {
+      LOG.debug("Uploading ahead of the commit failed: {}", e.getMessage());
+    } finally {
+      appendLock.unlock();
+    }
   }
 
   @Override
@@ -121,7 +165,7 @@ final class LeasedLog implements LogFile, AutoCloseable {
       } else {
         fs.force(current);
       }
-      committedSize = current.size();
+      committedSize = Math.max(committedSize, syncSize);
     });
     reserveWasUsed = reserveAllowed;
     changed = null;

@@ -4,6 +4,9 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -11,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Moves batches from the {@link LogTail} to the file, on the threads of its callers. Callers that
- * arrive during a commit share the next one.
+ * arrive during a commit share the next one, whose upload overlaps it if they are many bytes.
  *
  * <p>A batch stays in memory until it is durable, so no failure loses an acknowledged write. A
  * commit never spans segments; the file's chunks therefore do not either, and punching a segment
@@ -22,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LogWriter {
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
+
+  /** Each upload becomes a chunk, so smaller groups go with their commit. */
+  private static final long MIN_WRITE_AHEAD_BYTES = 2 << 20;
 
   private final LogFile file;
   private final LogTail tail;
@@ -63,6 +69,9 @@ public final class LogWriter {
     if (durable >= target) {
       return;
     }
+    if (ioLock.isLocked() && file instanceof PipelinedLogFile pipelined && !isFull()) {
+      writeAhead(pipelined);
+    }
     ioLock.lock();
     try {
       while (durable < target) {
@@ -70,6 +79,31 @@ public final class LogWriter {
       }
     } finally {
       ioLock.unlock();
+    }
+  }
+
+  /** Uploads a large group while it waits for the commit in progress. */
+  private void writeAhead(PipelinedLogFile pipelined) {
+    long start = pipelined.receivedBytes() / BLOCK_BYTES;
+    List<ByteBuffer> group = new ArrayList<>();
+    long end = start;
+    tailLock.lock();
+    try {
+      // A punch must be in the commit of its batch, and a commit must stay within one segment.
+      for (Batch batch = tail.sealedFrom(end);
+          batch != null
+              && batch.start == end
+              && batch.punches.isEmpty()
+              && segments.segmentOf(end) == segments.segmentOf(start - 1);
+          batch = tail.sealedFrom(end)) {
+        group.add(batch.bytes.slice(0, batch.bytes.position()));
+        end = batch.end();
+      }
+    } finally {
+      tailLock.unlock();
+    }
+    if ((end - start) * BLOCK_BYTES >= MIN_WRITE_AHEAD_BYTES) {
+      pipelined.writeAhead(start * BLOCK_BYTES, group);
     }
   }
 

@@ -1,27 +1,42 @@
 package dev.ashlar.volume.nbd;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.Semaphore;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
-/** The bounded off-heap memory of all request payloads, allocated on first use. Thread-safe. */
+/**
+ * The off-heap memory that request payloads share, allocated on first use. Thread-safe.
+ *
+ * <p>A stalled client keeps its buffers, so nobody ever waits for this pool. An export gets buffers
+ * only while it holds no more than remain free, which leaves some for the others.
+ */
 final class BufferPool {
-  private static final int LARGE_BYTES = 1 << 20;
+  private final List<SizeClass> classes;
 
-  /** Each class holds twice what one connection may use, so a stalled client blocks no other. */
-  private final List<SizeClass> classes =
-      List.of(
-          new SizeClass(16 << 10, 8 * Transmission.MAX_REQUESTS),
-          new SizeClass(256 << 10, 2 * Transmission.MAX_REQUESTS),
-          new SizeClass(LARGE_BYTES, 2 * Nbd.MAX_PAYLOAD_BYTES / LARGE_BYTES));
+  private static final class SizeClass {
+    final int bytes;
+    final Deque<ByteBuffer> allocated = new ArrayDeque<>();
+    final Map<String, Integer> heldByExport = new HashMap<>();
+    long available;
 
-  private record SizeClass(int bytes, Semaphore available, Deque<ByteBuffer> free) {
-    SizeClass(int bytes, int count) {
-      this(bytes, new Semaphore(count, true), new ConcurrentLinkedDeque<>());
+    SizeClass(int bytes, long totalBytes) {
+      this.bytes = bytes;
+      available = totalBytes / bytes;
     }
+  }
+
+  /** Uses at most 65 % of a gateway's {@code --memory}, in addition to it. */
+  BufferPool(long memoryBytes) {
+    classes =
+        List.of(
+            new SizeClass(16 << 10, memoryBytes / 20),
+            new SizeClass(256 << 10, memoryBytes / 5),
+            new SizeClass(1 << 20, memoryBytes / 5 * 2));
   }
 
   /** The memory that a payload of this length occupies. */
@@ -30,27 +45,30 @@ final class BufferPool {
     return Math.ceilDiv(length, unit) * unit;
   }
 
-  /** Returns buffers with {@code length} bytes in total. Waits for running requests to end. */
-  List<ByteBuffer> take(int length) {
-    if (length == 0) {
-      return List.of();
-    }
+  /** Returns buffers with {@code length} bytes in total, or null if the export has its share. */
+  synchronized @Nullable List<ByteBuffer> tryTake(String export, int length) {
     SizeClass size = classFor(length);
-    size.available.acquireUninterruptibly(Math.ceilDiv(length, size.bytes));
-    List<ByteBuffer> buffers = new ArrayList<>(1);
+    int count = Math.ceilDiv(length, size.bytes);
+    if (size.heldByExport.getOrDefault(export, 0) + count > size.available) {
+      return null;
+    }
+    List<ByteBuffer> buffers = new ArrayList<>(count);
     for (int left = length; left > 0; left -= size.bytes) {
-      ByteBuffer free = size.free.poll();
+      ByteBuffer free = size.allocated.poll();
       ByteBuffer buffer = free != null ? free.clear() : ByteBuffer.allocateDirect(size.bytes);
       buffers.add(buffer.limit(Math.min(left, size.bytes)));
+      size.available--;
+      size.heldByExport.merge(export, 1, Integer::sum);
     }
     return buffers;
   }
 
-  void release(List<ByteBuffer> buffers) {
+  synchronized void release(String export, List<ByteBuffer> buffers) {
     for (ByteBuffer buffer : buffers) {
       SizeClass size = classFor(buffer.capacity());
-      size.free.push(buffer);
-      size.available.release();
+      size.allocated.push(buffer);
+      size.available++;
+      size.heldByExport.computeIfPresent(export, (_, held) -> held == 1 ? null : held - 1);
     }
   }
 

@@ -1,16 +1,26 @@
 package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /** The devices that a server offers. Thread-safe. */
 public interface Exports {
   /** The properties that a client learns before it connects. */
   record Description(long size, boolean readOnly) {}
 
-  /** One connection's use of a device. It runs {@code release} exactly once. */
-  record Use(BlockDevice device, Runnable release) {}
+  /**
+   * One connection's use of a device. It runs {@code release} exactly once.
+   *
+   * @param revoked completes when the connection must close without answering further requests
+   */
+  record Use(BlockDevice device, Runnable release, CompletableFuture<?> revoked) {
+    public Use(BlockDevice device, Runnable release) {
+      this(device, release, new CompletableFuture<>());
+    }
+  }
 
   List<String> names() throws AshlarException;
 
@@ -23,4 +33,14 @@ public interface Exports {
    * @param readOnly for a client that may neither write nor keep a writer out
    */
   Use open(String name, boolean readOnly) throws AshlarException;
+
+  /** Like {@link #open(String, boolean)}, with a description of the client for operators. */
+  default Use open(String name, boolean readOnly, String client) throws AshlarException {
+    return open(name, readOnly);
+  }
+
+  /** The memory of the devices, by which the server sizes its request buffers. */
+  default long memoryBytes() {
+    return Volumes.DEFAULT_MEMORY_BYTES;
+  }
 }

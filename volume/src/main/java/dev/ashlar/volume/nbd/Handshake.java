@@ -11,6 +11,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed newstyle negotiation of one connection. It owns the export that it opens. */
@@ -20,9 +21,15 @@ final class Handshake implements AutoCloseable {
   private static final int EXPORT_NAME_PADDING = 124;
 
   /** The outcome of a successful negotiation. */
-  record Session(String name, BlockDevice device, boolean structuredReplies, boolean blockStatus) {}
+  record Session(
+      String name,
+      BlockDevice device,
+      boolean structuredReplies,
+      boolean blockStatus,
+      CompletableFuture<?> revoked) {}
 
   private final Wire wire;
+  private final String client;
   private final @Nullable TlsSession tls;
   private Exports exports;
 
@@ -35,7 +42,8 @@ final class Handshake implements AutoCloseable {
   private @Nullable Session session;
   private Runnable release = () -> {};
 
-  Handshake(Wire wire, Exports exports, @Nullable TlsSession tls) {
+  Handshake(Wire wire, String client, Exports exports, @Nullable TlsSession tls) {
+    this.client = client;
     this.tls = tls;
     this.wire = wire;
     this.exports = exports;
@@ -205,10 +213,15 @@ final class Handshake implements AutoCloseable {
   }
 
   private Exports.Description open(String name) throws AshlarException {
-    Exports.Use use = exports.open(name, false);
+    Exports.Use use = exports.open(name, false, client);
     release = use.release();
     session =
-        new Session(name, use.device(), structuredReplies, name.equals(allocationContextExport));
+        new Session(
+            name,
+            use.device(),
+            structuredReplies,
+            name.equals(allocationContextExport),
+            use.revoked());
     return new Exports.Description(use.device().size(), use.device().isReadOnly());
   }
 

@@ -45,6 +45,7 @@ public final class NbdServer implements AutoCloseable {
   private static final int UNIX_SEND_BUFFER_BYTES = 2 << 20;
   private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration STOP_STALL_TIMEOUT = Duration.ofSeconds(5);
   private static final int FILE_TYPE_MASK = 0170000;
   private static final int FILE_TYPE_SOCKET = 0140000;
 
@@ -54,7 +55,7 @@ public final class NbdServer implements AutoCloseable {
   private final @Nullable Credentials credentials;
   private final HandshakeLimit handshakes = new HandshakeLimit(MAX_HANDSHAKES, HANDSHAKE_TIMEOUT);
   private final RefusalLog refusals = new RefusalLog("The NBD gateway");
-  private final BufferPool buffers = new BufferPool();
+  private final BufferPool buffers;
   private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
@@ -66,6 +67,7 @@ public final class NbdServer implements AutoCloseable {
     this.credentials = credentials;
     this.listener = listener;
     this.exports = exports;
+    buffers = new BufferPool(exports.memoryBytes());
     address = listener.getLocalAddress();
   }
 
@@ -93,7 +95,7 @@ public final class NbdServer implements AutoCloseable {
           new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports, credentials);
       Exposure.warnIfOpen("The NBD gateway", server.address, credentials);
       server.threads.execute(server::acceptConnections);
-      server.threads.execute(() -> server.disconnectStalled(stallTimeout));
+      server.threads.execute(() -> server.watchForStalls(stallTimeout));
       return server;
     } catch (IOException | RuntimeException e) {
       listener.close();
@@ -153,7 +155,7 @@ public final class NbdServer implements AutoCloseable {
   private void serve(SocketChannel channel, Wire wire) {
     try (wire;
         TlsSession tls = tlsSession(channel, wire);
-        Handshake handshake = new Handshake(wire, exports, tls)) {
+        Handshake handshake = new Handshake(wire, describeClient(channel), exports, tls)) {
       configure(channel);
       Optional<Handshake.Session> session = handshake.negotiate();
       if (session.isPresent()) {
@@ -167,6 +169,16 @@ public final class NbdServer implements AutoCloseable {
     } finally {
       connections.remove(wire);
     }
+  }
+
+  private static String describeClient(SocketChannel channel) throws IOException {
+    if (channel.getRemoteAddress() instanceof InetSocketAddress inet) {
+      String host = inet.getHostString();
+      return (host.contains(":") ? "[" + host + "]" : host) + ":" + inet.getPort();
+    }
+    return channel.supportedOptions().contains(ExtendedSocketOptions.SO_PEERCRED)
+        ? "local user " + channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName()
+        : "a local user";
   }
 
   private @Nullable TlsSession tlsSession(SocketChannel channel, Wire wire) throws IOException {
@@ -193,13 +205,17 @@ public final class NbdServer implements AutoCloseable {
     channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_SECONDS);
   }
 
-  private void disconnectStalled(Duration timeout) {
+  private void watchForStalls(Duration timeout) {
     while (!awaitStop(timeout.dividedBy(4))) {
-      for (Wire wire : connections) {
-        if (wire.isStalled(timeout)) {
-          LOG.warn("Disconnecting a client that has stalled for {} s", timeout.toSeconds());
-          wire.close();
-        }
+      disconnectStalled(timeout);
+    }
+  }
+
+  private void disconnectStalled(Duration timeout) {
+    for (Wire wire : connections) {
+      if (wire.isStalled(timeout)) {
+        LOG.warn("Disconnecting a client that has stalled for {} s", timeout.toSeconds());
+        wire.close();
       }
     }
   }
@@ -213,7 +229,7 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  /** Disconnects all clients and waits until their exports are released. */
+  /** Answers the requests in flight, disconnects all clients and releases their exports. */
   @Override
   public void close() throws IOException {
     stopping.countDown();
@@ -221,20 +237,25 @@ public final class NbdServer implements AutoCloseable {
     synchronized (this) {
       threads.shutdown();
     }
-    connections.forEach(Wire::close);
+    connections.forEach(Wire::drain);
     if (address instanceof UnixDomainSocketAddress unix) {
       Files.deleteIfExists(unix.getPath());
     }
     try {
-      if (!threads.awaitTermination(STOP_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-        throw new IOException(
-            "The cluster did not answer within "
-                + STOP_TIMEOUT.toSeconds()
-                + " s; writes that were not flushed may be lost");
+      for (int seconds = 1; !threads.awaitTermination(1, TimeUnit.SECONDS); seconds++) {
+        disconnectStalled(STOP_STALL_TIMEOUT);
+        if (seconds >= STOP_TIMEOUT.toSeconds()) {
+          throw new IOException(
+              "The cluster did not answer within "
+                  + seconds
+                  + " s; unanswered writes, and unflushed ones with --cache writeback, may be lost");
+        }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("Interrupted while detaching volumes", e);
+    } finally {
+      connections.forEach(Wire::close);
     }
   }
 }

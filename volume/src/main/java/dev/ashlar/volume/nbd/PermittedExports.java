@@ -29,8 +29,13 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
 
   @Override
   public Use open(String name, boolean readOnly) throws AshlarException {
+    return open(name, readOnly, "a client");
+  }
+
+  @Override
+  public Use open(String name, boolean readOnly, String address) throws AshlarException {
     check(name);
-    return all.open(name, readOnly || client.readOnly());
+    return all.open(name, readOnly || client.readOnly(), client.name() + " at " + address);
   }
 
   private boolean permits(String export) {

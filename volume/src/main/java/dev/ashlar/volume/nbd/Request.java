@@ -9,7 +9,16 @@ record Request(int flags, int type, long cookie, long offset, long length) {
   static final int BYTES = 28;
 
   /** An NBD error number with an explanation. */
-  record Failure(int error, String message) {}
+  record Failure(int error, String message) {
+    /** The name in metrics of an error that occurred while a valid request was served. */
+    String name() {
+      return switch (error) {
+        case Nbd.ENOSPC -> "ENOSPC";
+        case Nbd.EPERM -> "EPERM";
+        default -> "EIO";
+      };
+    }
+  }
 
   static Request decode(ByteBuffer in) throws ProtocolException {
     if (in.getInt() != Nbd.REQUEST_MAGIC) {

@@ -1,9 +1,12 @@
 package dev.ashlar.volume.nbd;
 
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.WriteThrough;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -13,26 +16,41 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Serves the requests of one connection concurrently, and replies in order of completion. */
+/**
+ * Serves the requests of one connection concurrently, and replies in order of completion.
+ *
+ * <p>A connection waits only for its own requests. If the shared pool has no buffers for it, small
+ * payloads use a private allowance, and large ones stream through that allowance one at a time.
+ */
 final class Transmission {
   /** Requests in progress per connection. Further ones wait in the socket. */
   static final int MAX_REQUESTS = 64;
 
   private static final Logger LOG = LoggerFactory.getLogger(Transmission.class);
-  private static final int MAX_STATUS_DESCRIPTORS = 4096;
+  private static final int PRIVATE_BYTES = 256 << 10;
+  private static final int MAX_STATUS_DESCRIPTORS = 512;
   private static final long LOG_INTERVAL_NS = Duration.ofSeconds(10).toNanos();
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20).asReadOnlyBuffer();
 
   private final Wire wire;
   private final Handshake.Session session;
   private final BlockDevice device;
+  private final Replies replies;
   private final BufferPool buffers;
   private final @Nullable OperationObserver observer;
 
   /** In bytes. A minimum charge per request also limits their number. */
   private final Semaphore budget = new Semaphore(Nbd.MAX_PAYLOAD_BYTES);
 
+  private final Semaphore privateBytes = new Semaphore(PRIVATE_BYTES);
   private volatile long lastLoggedNs = System.nanoTime() - LOG_INTERVAL_NS;
+
+  /** Carries out a request, and returns the rest of its reply. */
+  @FunctionalInterface
+  private interface Handler {
+    /** An AshlarException fails the request; any other IOException ends the connection. */
+    ByteBuffer[] run() throws IOException;
+  }
 
   Transmission(
       Wire wire,
@@ -44,10 +62,12 @@ final class Transmission {
     this.buffers = buffers;
     this.observer = observer;
     device = session.device();
+    replies = new Replies(session.structuredReplies());
   }
 
-  /** Returns when the client has disconnected and all of its requests have ended. */
+  /** Returns when the input has ended and all requests have been answered. */
   void serve() throws IOException {
+    var _ = session.revoked().thenRun(wire::close);
     try {
       while (wire.awaitInput()) {
         Request request = Request.decode(wire.receive(Request.BYTES));
@@ -59,7 +79,7 @@ final class Transmission {
           start(request);
         } else {
           wire.skip(request.type() == Nbd.CMD_WRITE ? request.length() : 0);
-          wire.send(errorReply(request, failure));
+          wire.send(replies.error(request, failure));
         }
       }
     } finally {
@@ -71,77 +91,96 @@ final class Transmission {
     int length = (int) request.payloadBytes();
     int charge = Math.max(buffers.footprint(length), Nbd.MAX_PAYLOAD_BYTES / MAX_REQUESTS);
     budget.acquireUninterruptibly(charge);
-    List<ByteBuffer> payload = buffers.take(length);
+    List<ByteBuffer> shared = length == 0 ? List.of() : buffers.tryTake(session.name(), length);
+    int ownBytes = shared == null ? Math.min(length, PRIVATE_BYTES) : 0;
+    privateBytes.acquireUninterruptibly(ownBytes);
+    List<ByteBuffer> payload = shared == null ? List.of(ByteBuffer.allocate(ownBytes)) : shared;
     Runnable release =
         () -> {
-          buffers.release(payload);
+          if (shared != null) {
+            buffers.release(session.name(), shared);
+          }
+          privateBytes.release(ownBytes);
           budget.release(charge);
         };
+    boolean handedOver = false;
     try {
+      if (shared == null && length > ownBytes) {
+        stream(request, payload.getFirst());
+        return;
+      }
       if (request.type() == Nbd.CMD_WRITE) {
         for (ByteBuffer buffer : payload) {
           wire.receive(buffer.duplicate());
         }
       }
-    } catch (IOException e) {
-      release.run();
-      throw e;
-    }
-    Thread.startVirtualThread(() -> {
-      try {
-        wire.send(replyTo(request, payload));
-      } catch (IOException e) {
-        wire.close(); // the client is gone
-      } finally {
+      Thread.ofVirtual().name("nbd-request").start(() -> execute(request, payload, release));
+      handedOver = true;
+    } finally {
+      if (!handedOver) {
         release.run();
       }
-    });
-  }
-
-  private ByteBuffer[] replyTo(Request request, List<ByteBuffer> payload) {
-    long startNs = observer == null ? 0 : System.nanoTime();
-    Request.Failure failure;
-    try {
-      ByteBuffer[] reply =
-          switch (request.type()) {
-            case Nbd.CMD_READ -> read(request, payload);
-            case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
-            default -> new ByteBuffer[] {modify(request, payload)};
-          };
-      report(request, startNs, "");
-      return reply;
-    } catch (AshlarException e) {
-      if (System.nanoTime() - lastLoggedNs >= LOG_INTERVAL_NS) {
-        lastLoggedNs = System.nanoTime();
-        LOG.warn("A request to {} failed: {}", session.name(), e.getMessage());
-      }
-      failure =
-          new Request.Failure(
-              e.code() == ErrorCode.NO_SPACE ? Nbd.ENOSPC : Nbd.EIO, e.getMessage());
-    } catch (RuntimeException e) {
-      LOG.error("Internal error in {} to {}", request, session.name(), e);
-      failure = new Request.Failure(Nbd.EIO, "Internal error; see the gateway's log");
     }
-    report(request, startNs, failure.error() == Nbd.ENOSPC ? "ENOSPC" : "EIO");
-    return new ByteBuffer[] {errorReply(request, failure)};
   }
 
-  private void report(Request request, long startNs, String error) {
+  private void execute(Request request, List<ByteBuffer> payload, Runnable release) {
+    try {
+      answer(
+          request,
+          () ->
+              switch (request.type()) {
+                case Nbd.CMD_READ -> read(request, payload);
+                case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
+                default -> modify(request, target -> apply(request, payload, target));
+              });
+    } catch (IOException e) {
+      wire.close(); // the client is gone
+    } finally {
+      release.run();
+    }
+  }
+
+  private void answer(Request request, Handler handler) throws IOException {
+    long startNs = observer == null ? 0 : System.nanoTime();
+    ByteBuffer[] reply;
+    String error = "";
+    try {
+      reply = handler.run();
+    } catch (AshlarException | RuntimeException e) {
+      if (session.revoked().isDone()) {
+        throw new IOException("The export was revoked", e); // the client will repeat the request
+      }
+      Request.Failure failure = failure(request, e);
+      error = failure.name();
+      reply = new ByteBuffer[] {replies.error(request, failure)};
+    }
     if (observer != null) {
       observer.completed(
           request.operation(), System.nanoTime() - startNs, request.payloadBytes(), error);
     }
+    wire.send(reply);
+  }
+
+  private Request.Failure failure(Request request, Exception cause) {
+    if (!(cause instanceof AshlarException known)) {
+      LOG.error("Internal error in {} to {}", request, session.name(), cause);
+      return new Request.Failure(Nbd.EIO, "Internal error; see the gateway's log");
+    }
+    if (System.nanoTime() - lastLoggedNs >= LOG_INTERVAL_NS) {
+      lastLoggedNs = System.nanoTime();
+      LOG.warn("A request to {} failed: {}", session.name(), known.getMessage());
+    }
+    int error =
+        known.code() == ErrorCode.NO_SPACE
+            ? Nbd.ENOSPC
+            : known.code() == ErrorCode.LEASE_LOST ? Nbd.EPERM : Nbd.EIO;
+    return new Request.Failure(error, known.getMessage());
   }
 
   private ByteBuffer[] read(Request request, List<ByteBuffer> payload) throws AshlarException {
     ByteBuffer[] reply = new ByteBuffer[1 + payload.size()];
-    reply[0] =
-        session.structuredReplies()
-            ? chunk(request, Nbd.REPLY_TYPE_OFFSET_DATA, 8, (int) request.length())
-                .putLong(request.offset())
-                .flip()
-            : simpleReply(request, 0);
     long offset = request.offset();
+    reply[0] = replies.data(request, offset, (int) request.length());
     for (int i = 1; i < reply.length; i++) {
       reply[i] = payload.get(i - 1);
       device.read(offset, reply[i]);
@@ -150,24 +189,34 @@ final class Transmission {
     return reply;
   }
 
-  private ByteBuffer modify(Request request, List<ByteBuffer> payload) throws AshlarException {
+  private ByteBuffer[] modify(Request request, WriteThrough.Change<IOException> change)
+      throws IOException {
+    if (request.modifies() && device instanceof WriteThrough durable) {
+      durable.change(request.offset(), request.length(), change);
+    } else {
+      change.applyTo(device);
+      if (request.type() == Nbd.CMD_FLUSH || request.has(Nbd.CMD_FLAG_FUA)) {
+        device.flush();
+      }
+    }
+    return new ByteBuffer[] {replies.success(request)};
+  }
+
+  private static void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
+      throws AshlarException {
     long offset = request.offset();
     if (request.type() == Nbd.CMD_WRITE) {
       for (ByteBuffer buffer : payload) {
-        device.write(offset, buffer);
+        target.write(offset, buffer);
         offset += buffer.remaining();
       }
     } else if (request.has(Nbd.CMD_FLAG_NO_HOLE)) {
       for (long end = offset + request.length(); offset < end; offset += ZEROS.capacity()) {
-        device.write(offset, ZEROS.slice(0, (int) Math.min(ZEROS.capacity(), end - offset)));
+        target.write(offset, ZEROS.slice(0, (int) Math.min(ZEROS.capacity(), end - offset)));
       }
     } else if (request.modifies()) {
-      device.trim(offset, request.length());
+      target.trim(offset, request.length());
     }
-    if (request.type() == Nbd.CMD_FLUSH || request.has(Nbd.CMD_FLAG_FUA)) {
-      device.flush();
-    }
-    return simpleReply(request, 0);
   }
 
   private ByteBuffer[] blockStatus(Request request) throws AshlarException {
@@ -181,37 +230,62 @@ final class Transmission {
           .putInt(run.allocated() ? 0 : Nbd.STATE_HOLE | Nbd.STATE_ZERO);
       done += run.length();
     }
-    ByteBuffer header = chunk(request, Nbd.REPLY_TYPE_BLOCK_STATUS, 4, descriptors.position());
-    return new ByteBuffer[] {header.putInt(Nbd.ALLOCATION_CONTEXT_ID).flip(), descriptors.flip()};
+    return new ByteBuffer[] {
+      replies.blockStatus(request, descriptors.position()), descriptors.flip()
+    };
   }
 
-  private ByteBuffer errorReply(Request request, Request.Failure failure) {
-    if (!session.structuredReplies()) {
-      return simpleReply(request, failure.error());
+  /** Serves a read or write piece by piece, on the thread that receives. */
+  private void stream(Request request, ByteBuffer buffer) throws IOException {
+    answer(
+        request,
+        () ->
+            request.type() == Nbd.CMD_READ
+                ? streamRead(request, buffer)
+                : modify(request, target -> streamWrite(request, buffer, target)));
+  }
+
+  private void streamWrite(Request request, ByteBuffer buffer, BlockDevice target)
+      throws IOException {
+    long end = request.offset() + request.length();
+    for (long at = request.offset(); at < end; at += buffer.limit()) {
+      wire.receive(piece(buffer, at, end).duplicate());
+      try {
+        target.write(at, buffer);
+      } catch (AshlarException | RuntimeException e) {
+        wire.skip(end - at - buffer.limit());
+        throw e;
+      }
     }
-    byte[] message = Nbd.message(failure.message());
-    return chunk(request, Nbd.REPLY_TYPE_ERROR, 6 + message.length, 0)
-        .putInt(failure.error())
-        .putShort((short) message.length)
-        .put(message)
-        .flip();
   }
 
-  private static ByteBuffer simpleReply(Request request, int error) {
-    return ByteBuffer.allocate(16)
-        .putInt(Nbd.SIMPLE_REPLY_MAGIC)
-        .putInt(error)
-        .putLong(request.cookie())
-        .flip();
+  private ByteBuffer[] streamRead(Request request, ByteBuffer buffer) throws IOException {
+    long end = request.offset() + request.length();
+    if (replies.structured() && !request.has(Nbd.CMD_FLAG_DF)) {
+      for (long at = request.offset(); at < end; at += buffer.limit()) {
+        device.read(at, piece(buffer, at, end));
+        wire.send(replies.data(request, at, buffer.limit()), buffer);
+      }
+      return new ByteBuffer[0];
+    }
+    device.read(request.offset(), piece(buffer, request.offset(), end));
+    try (Wire.Message _ = wire.beginMessage()) {
+      wire.send(replies.data(request, request.offset(), (int) request.length()), buffer);
+      for (long at = request.offset() + buffer.limit(); at < end; at += buffer.limit()) {
+        try {
+          device.read(at, piece(buffer, at, end));
+        } catch (AshlarException | RuntimeException e) {
+          wire.close(); // the header has promised data, so the protocol leaves no other way
+          throw e;
+        }
+        wire.send(buffer);
+      }
+    }
+    return new ByteBuffer[0];
   }
 
-  /** The header of a final structured chunk, with room for its first {@code inlineBytes}. */
-  private static ByteBuffer chunk(Request request, int type, int inlineBytes, int followingBytes) {
-    return ByteBuffer.allocate(20 + inlineBytes)
-        .putInt(Nbd.STRUCTURED_REPLY_MAGIC)
-        .putShort(Nbd.REPLY_FLAG_DONE)
-        .putShort((short) type)
-        .putLong(request.cookie())
-        .putInt(inlineBytes + followingBytes);
+  /** Sizes a buffer for the next piece of a range, which ends on a block boundary. */
+  private static ByteBuffer piece(ByteBuffer buffer, long at, long end) {
+    return buffer.clear().limit((int) Math.min(end - at, buffer.capacity() - at % BLOCK_BYTES));
   }
 }

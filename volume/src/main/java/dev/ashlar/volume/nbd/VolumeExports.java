@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.WriteThrough;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +27,7 @@ public final class VolumeExports implements Exports {
   private final Volumes volumes;
   private final boolean readOnly;
   private final long memoryBytes;
+  private final CacheMode cache;
 
   /** Changed under this object's monitor. */
   private final Map<Key, Attachment> attachments = new ConcurrentHashMap<>();
@@ -47,6 +49,11 @@ public final class VolumeExports implements Exports {
   }
 
   public VolumeExports(Volumes volumes, boolean readOnly, long memoryBytes) {
+    this(volumes, readOnly, memoryBytes, CacheMode.WRITETHROUGH);
+  }
+
+  public VolumeExports(Volumes volumes, boolean readOnly, long memoryBytes, CacheMode cache) {
+    this.cache = cache;
     this.volumes = volumes;
     this.readOnly = readOnly;
     this.memoryBytes = memoryBytes;
@@ -74,7 +81,7 @@ public final class VolumeExports implements Exports {
     try {
       AttachedVolume volume = attachment.volume.join(); // attaching has its own timeouts
       return new Use(
-          volume,
+          cache == CacheMode.WRITEBACK ? volume : new WriteThrough(volume),
           () -> {
             if (leave(identity, attachment)) {
               detach(name, volume);

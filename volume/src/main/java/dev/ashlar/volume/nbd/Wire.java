@@ -24,6 +24,15 @@ final class Wire implements AutoCloseable {
   private @Nullable TlsChannel tls;
   private volatile long receivingSinceNs = NOT_WAITING;
   private volatile long sendingSinceNs = NOT_WAITING;
+  private volatile boolean negotiated;
+  private volatile boolean idle;
+  private volatile boolean draining;
+
+  /** Keeps other threads from sending until it is closed. */
+  interface Message extends AutoCloseable {
+    @Override
+    void close();
+  }
 
   Wire(SocketChannel channel) {
     this.channel = channel;
@@ -55,11 +64,29 @@ final class Wire implements AutoCloseable {
 
   /** Waits, without a timeout, for the next request. Returns false at the end of the stream. */
   boolean awaitInput() throws IOException {
+    negotiated = true;
     if (!input.hasRemaining()) {
+      idle = true;
+      if (draining) {
+        return false;
+      }
       read(input.clear());
+      idle = false;
       input.flip();
     }
     return input.hasRemaining();
+  }
+
+  /** Ends the input after the requests that have begun to arrive. Replies can still be sent. */
+  void drain() {
+    draining = true;
+    try {
+      if (idle || !negotiated) {
+        channel.shutdownInput();
+      }
+    } catch (IOException e) {
+      close();
+    }
   }
 
   ByteBuffer receive(int bytes) throws IOException {
@@ -85,6 +112,12 @@ final class Wire implements AutoCloseable {
     for (long left = bytes; left > 0; left -= INPUT_BYTES) {
       var _ = receive((int) Math.min(left, INPUT_BYTES));
     }
+  }
+
+  /** Starts a message that takes several calls of {@link #send}. */
+  Message beginMessage() {
+    sendLock.lock();
+    return sendLock::unlock;
   }
 
   /** Sends the parts of one message. */

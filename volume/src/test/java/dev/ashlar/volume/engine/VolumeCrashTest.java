@@ -21,7 +21,8 @@ import org.junit.jupiter.api.TestFactory;
 
 /**
  * Random operations with failures and crashes inside every call to the log file. A recovered volume
- * must equal the model after some prefix of the block writes that includes all flushed ones.
+ * must equal the model after some prefix of the block writes that includes all flushed ones, and
+ * with {@link WriteThrough} all acknowledged ones.
  *
  * <p>{@code -Dashlar.volume.seeds=N} runs more seeds.
  */
@@ -34,7 +35,14 @@ final class VolumeCrashTest {
   @TestFactory
   Stream<DynamicTest> recoversAPrefixWithEveryFlushedWrite() {
     return LongStream.range(0, Long.getLong("ashlar.volume.seeds", 40))
-        .mapToObj(seed -> DynamicTest.dynamicTest("seed " + seed, () -> new Run(seed).run()));
+        .mapToObj(
+            seed -> DynamicTest.dynamicTest("seed " + seed, () -> new Run(seed, false).run()));
+  }
+
+  @TestFactory
+  Stream<DynamicTest> writeThroughRecoversEveryAcknowledgedWriteWithoutAFlush() {
+    return LongStream.range(0, Long.getLong("ashlar.volume.seeds", 20))
+        .mapToObj(seed -> DynamicTest.dynamicTest("seed " + seed, () -> new Run(seed, true).run()));
   }
 
   /** A change within one block, which is atomic. */
@@ -51,6 +59,7 @@ final class VolumeCrashTest {
   private static final class Run {
     private final SplittableRandom random;
     private final VolumeConfig config;
+    private final boolean writeThrough;
     private final List<Change> unflushed = new ArrayList<>();
     private final byte[] flushed = new byte[SIZE];
     private byte[] current = new byte[SIZE];
@@ -58,7 +67,8 @@ final class VolumeCrashTest {
     private Volume volume;
     private int crashes;
 
-    Run(long seed) throws AshlarException {
+    Run(long seed, boolean writeThrough) throws AshlarException {
+      this.writeThrough = writeThrough;
       random = new SplittableRandom(seed);
       long memory = 16_384L << random.nextInt(6);
       config =
@@ -103,34 +113,44 @@ final class VolumeCrashTest {
     }
 
     private void step() {
+      BlockDevice device = writeThrough ? new WriteThrough(volume) : volume;
       int unit = random.nextInt(4) == 0 ? 1 : BLOCK_BYTES;
       int offset = random.nextInt(SIZE / unit) * unit;
       int longest = (random.nextInt(25) == 0 ? 80 : 2) * BLOCK_BYTES;
       byte[] bytes = new byte[Math.min(SIZE - offset, (1 + random.nextInt(longest / unit)) * unit)];
       switch (random.nextInt(20)) {
         case 0 -> {
-          repeatUntilDone(volume::flush);
-          unflushed.forEach(change -> change.applyTo(flushed));
-          unflushed.clear();
+          if (!writeThrough) {
+            repeatUntilDone(volume::flush);
+            expectDurable();
+          }
         }
         case 1 -> repeatUntilDone(volume::writeBehind);
         case 2, 3 -> repeatUntilDone(() -> volume.clean(random.nextBoolean()));
         case 4, 5 -> {
           record(offset, bytes);
-          repeatUntilDone(() -> volume.trim(offset, bytes.length));
+          repeatUntilDone(() -> device.trim(offset, bytes.length));
         }
         case 6, 7, 8 -> {
           Arrays.fill(bytes, (byte) 1);
-          repeatUntilDone(() -> volume.read(offset, ByteBuffer.wrap(bytes)));
+          repeatUntilDone(() -> device.read(offset, ByteBuffer.wrap(bytes)));
           assertEquals(
               -1, Arrays.mismatch(current, offset, offset + bytes.length, bytes, 0, bytes.length));
         }
         default -> {
           random.nextBytes(bytes);
           record(offset, bytes);
-          repeatUntilDone(() -> volume.write(offset, ByteBuffer.wrap(bytes)));
+          repeatUntilDone(() -> device.write(offset, ByteBuffer.wrap(bytes)));
         }
       }
+      if (writeThrough) {
+        expectDurable();
+      }
+    }
+
+    private void expectDurable() {
+      unflushed.forEach(change -> change.applyTo(flushed));
+      unflushed.clear();
     }
 
     private void record(int offset, byte[] bytes) {

@@ -11,6 +11,7 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.MemoryLog;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.engine.WriteThrough;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -21,8 +22,11 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -40,7 +44,10 @@ final class NbdServerTest {
   private final MemoryLog log = new MemoryLog();
   private final AtomicInteger openExports = new AtomicInteger();
   private Volume volume;
+  private BlockDevice exported;
   private NbdServer server;
+  private long memoryBytes = 160 << 20;
+  private final CompletableFuture<Void> revoked = new CompletableFuture<>();
 
   private final Exports exports =
       new Exports() {
@@ -59,16 +66,22 @@ final class NbdServerTest {
 
         @Override
         public Use open(String name, boolean readOnly) throws AshlarException {
-          Volume device =
-              describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : volume;
+          BlockDevice device =
+              describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : exported;
           openExports.incrementAndGet();
-          return new Use(device, openExports::decrementAndGet);
+          return new Use(device, openExports::decrementAndGet, revoked);
+        }
+
+        @Override
+        public long memoryBytes() {
+          return memoryBytes;
         }
       };
 
   @BeforeEach
   void start() throws IOException {
     volume = Volume.create(log, SIZE, CONFIG);
+    exported = volume;
     server = listen("socket", NbdServer.STALL_TIMEOUT);
   }
 
@@ -160,6 +173,132 @@ final class NbdServerTest {
       assertEquals(7, committedByte(Nbd.MAX_PAYLOAD_BYTES));
       first.call(Nbd.CMD_TRIM, Nbd.CMD_FLAG_FUA, 0, -1);
       assertEquals(0, committedByte(0));
+    }
+  }
+
+  @Test
+  void writeThroughAnswersEveryChangeOnlyOnceItIsDurable() throws IOException {
+    exported = new WriteThrough(volume);
+    try (RawClient client = connect().go("v", true)) {
+      client.call(Nbd.CMD_WRITE, 0, 0, 3 << 20);
+      assertEquals(7, committedByte((3 << 20) - 1));
+      client.call(Nbd.CMD_TRIM, 0, 0, 4096);
+      assertEquals(0, committedByte(0));
+      client.call(Nbd.CMD_WRITE_ZEROES, Nbd.CMD_FLAG_NO_HOLE, 4096, 512);
+      assertEquals(0, committedByte(4096));
+    }
+  }
+
+  @Test
+  void onlyAnOverlappingReadWaitsForAWriteThatIsNotDurable() throws IOException {
+    exported = new WriteThrough(volume);
+    try (RawClient client = connect().go("v", true)) {
+      CompletableFuture<Void> resume = startBlockedWrite(client);
+      client.request(Nbd.CMD_READ, 0, 0, 1);
+      assertEquals(0, client.call(Nbd.CMD_FLUSH, 0, 0, 0).error());
+      assertEquals(0, client.call(Nbd.CMD_READ, 0, 4096, 1).data().get());
+      resume.complete(null);
+      assertEquals(0, client.reply(0).error() + client.reply(0).error());
+    }
+  }
+
+  /** Sends a write whose commit waits for the returned future. */
+  private CompletableFuture<Void> startBlockedWrite(RawClient client) throws IOException {
+    client.call(Nbd.CMD_WRITE, Nbd.CMD_FLAG_FUA, 1 << 20, 4096);
+    CompletableFuture<Void> blocked = new CompletableFuture<>();
+    CompletableFuture<Void> resume = new CompletableFuture<>();
+    log.hook =
+        operation -> {
+          if (operation.equals("sync")) {
+            blocked.complete(null);
+            resume.join();
+          }
+        };
+    client.request(Nbd.CMD_WRITE, Nbd.CMD_FLAG_FUA, 0, 4096);
+    blocked.join();
+    return resume;
+  }
+
+  @Test
+  void closingAnswersTheRequestsInFlight() throws Exception {
+    try (RawClient idle = connect().go("v", true);
+        RawClient client = connect().go("v", true)) {
+      CompletableFuture<Void> resume = startBlockedWrite(client);
+      FutureTask<Boolean> closing =
+          new FutureTask<>(() -> {
+            server.close();
+            return true;
+          });
+      Thread.startVirtualThread(closing);
+      assertThrows(EOFException.class, () -> idle.receive(1));
+      resume.complete(null);
+      assertEquals(0, client.reply(0).error());
+      assertThrows(EOFException.class, () -> client.receive(1));
+      closing.get();
+    }
+  }
+
+  @Test
+  void aRevokedExportClosesItsSocketsWithoutFailingRequests() throws IOException {
+    try (RawClient idle = connect().go("v", true);
+        RawClient client = connect().go("v", true)) {
+      log.hook =
+          _ -> {
+            revoked.complete(null);
+            throw new AshlarException(ErrorCode.LEASE_LOST, "fenced");
+          };
+      client.request(Nbd.CMD_WRITE, Nbd.CMD_FLAG_FUA, 0, 4096);
+      assertThrows(EOFException.class, () -> client.receive(1));
+      assertThrows(EOFException.class, () -> idle.receive(1));
+    }
+  }
+
+  @Test
+  void stalledReadersAndWritersDoNotBlockOtherClients() throws IOException {
+    List<RawClient> stalled = new ArrayList<>();
+    try (RawClient client = connect().go("v", true)) {
+      for (int i = 0; i < 24; i++) {
+        RawClient other = connect().go(i % 2 == 0 ? "v" : "v@committed", true);
+        stalled.add(other);
+        if (i % 2 == 0) {
+          other.send(Nbd.REQUEST_MAGIC, Nbd.CMD_WRITE, 1L, 1L << 30, 16 << 20, new byte[1 << 20]);
+        } else {
+          other.request(Nbd.CMD_READ, 0, 0, 16 << 20);
+          other.receive(1);
+        }
+      }
+      for (int length : new int[] {512, 64 << 10, Nbd.MAX_PAYLOAD_BYTES}) {
+        assertEquals(0, client.call(Nbd.CMD_WRITE, 0, 0, length).error());
+        assertEquals(7, client.call(Nbd.CMD_READ, 0, 0, length).data().get(length - 1));
+      }
+    } finally {
+      stalled.forEach(RawClient::close);
+    }
+  }
+
+  @Test
+  void largeRequestsStreamWhenNoBuffersAreFree() throws IOException {
+    memoryBytes = 0;
+    exported = new WriteThrough(volume);
+    byte[] expected = new byte[1 << 20];
+    Arrays.fill(expected, 100, 900_100, (byte) 7);
+    try (NbdServer small = listen("small", NbdServer.STALL_TIMEOUT);
+        RawClient structured = new RawClient(small.address()).go("v", true);
+        RawClient simple = new RawClient(small.address()).go("v", false)) {
+      assertEquals(0, simple.call(Nbd.CMD_WRITE, 0, 100, 900_000).error());
+      assertEquals(7, committedByte(900_099));
+      ByteBuffer wanted = ByteBuffer.wrap(expected, 1, expected.length - 1);
+      int length = wanted.remaining();
+      assertEquals(wanted, simple.call(Nbd.CMD_READ, 0, 1, length).data());
+      assertEquals(wanted, structured.call(Nbd.CMD_READ, 0, 1, length).data());
+      assertEquals(wanted, structured.call(Nbd.CMD_READ, Nbd.CMD_FLAG_DF, 1, length).data());
+
+      log.hook =
+          _ -> {
+            throw new AshlarException(ErrorCode.DATA_LOST, "injected");
+          };
+      assertEquals(Nbd.EIO, simple.call(Nbd.CMD_WRITE, 0, 200, 1 << 20).error());
+      assertEquals(Nbd.EIO, simple.call(Nbd.CMD_READ, 0, 0, 1 << 20).error());
     }
   }
 

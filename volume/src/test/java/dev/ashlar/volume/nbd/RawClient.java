@@ -92,6 +92,11 @@ final class RawClient implements AutoCloseable {
     ByteBuffer data = receive(receive(4).getInt());
     int type = header.getChar(6);
     data.position(type == Nbd.REPLY_TYPE_OFFSET_DATA ? 8 : 4);
+    if ((header.getShort(4) & Nbd.REPLY_FLAG_DONE) == 0) {
+      Reply rest = reply(0);
+      ByteBuffer all = ByteBuffer.allocate(data.remaining() + rest.data.remaining());
+      return new Reply(rest.cookie, rest.error, all.put(data).put(rest.data).flip());
+    }
     return new Reply(
         header.getLong(8), type == Nbd.REPLY_TYPE_ERROR ? data.getInt(0) : 0, data.slice());
   }

@@ -278,7 +278,8 @@ public final class MutableFile implements WritableFile {
     return true;
   }
 
-  private void flushBuffer() {
+  /** Starts uploading the buffered writes without waiting for them. */
+  public void flushBuffer() {
     mutate(() -> Optional.ofNullable(pending.closeBuffer()))
         .ifPresent(publisher::uploadInBackground);
   }

@@ -1,0 +1,93 @@
+package dev.ashlar.volume.engine;
+
+import dev.ashlar.protocol.AshlarException;
+import java.nio.ByteBuffer;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * A device without a volatile cache: a change returns only once it is durable. Concurrent changes
+ * share the flushes of the underlying device. Thread-safe.
+ *
+ * <p>A read that overlaps a change in progress waits until the data it saw is durable. The range of
+ * a failed change holds old or new data, block by block, until it is written again.
+ */
+@NullMarked
+public final class WriteThrough implements BlockDevice {
+  private final BlockDevice device;
+
+  /** One element per caller of {@link #change}. */
+  private final Queue<Range> changing = new ConcurrentLinkedQueue<>();
+
+  private record Range(long start, long end) {}
+
+  /** Writes and trims that are made durable together. */
+  @FunctionalInterface
+  public interface Change<E extends Exception> {
+    void applyTo(BlockDevice device) throws AshlarException, E;
+  }
+
+  public WriteThrough(BlockDevice device) {
+    this.device = device;
+  }
+
+  /** Applies a change that stays within a range, and makes it durable. */
+  public <E extends Exception> void change(long offset, long length, Change<E> change)
+      throws AshlarException, E {
+    Range range = new Range(offset, offset + length);
+    changing.add(range);
+    try {
+      change.applyTo(device);
+      device.flush();
+    } finally {
+      changing.remove(range);
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    change(offset, source.remaining(), target -> target.write(offset, source));
+  }
+
+  @Override
+  public void trim(long offset, long length) throws AshlarException {
+    change(offset, length, target -> target.trim(offset, length));
+  }
+
+  /** Does nothing, because every completed change is durable. */
+  @Override
+  public void flush() {}
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    device.read(offset, target);
+    awaitDurable(offset, target.remaining());
+  }
+
+  @Override
+  public Allocation allocation(long offset, long length) throws AshlarException {
+    Allocation run = device.allocation(offset, length);
+    awaitDurable(offset, run.length());
+    return run;
+  }
+
+  private void awaitDurable(long offset, long length) throws AshlarException {
+    for (Range range : changing) {
+      if (range.start < offset + length && offset < range.end) {
+        device.flush();
+        return;
+      }
+    }
+  }
+
+  @Override
+  public long size() {
+    return device.size();
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return device.isReadOnly();
+  }
+}

@@ -1,0 +1,19 @@
+package dev.ashlar.volume.log;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** A log file that can upload the data of the next commit while one is in progress. */
+@NullMarked
+public interface PipelinedLogFile extends LogFile {
+  /** The end of the data that the file has received, durable or not. */
+  long receivedBytes();
+
+  /**
+   * Starts uploading consecutive batches, unless {@code offset} is no longer {@link
+   * #receivedBytes}. Any thread may call this at any time. Each batch may become part of any
+   * commit, and must still be passed to {@link #write}, which also reports failures.
+   */
+  void writeAhead(long offset, List<ByteBuffer> batches);
+}

@@ -1,0 +1,13 @@
+package dev.ashlar.volume.nbd;
+
+import org.jspecify.annotations.NullMarked;
+
+/** When a gateway answers a request that changes a volume. */
+@NullMarked
+public enum CacheMode {
+  /** Once the change is durable. */
+  WRITETHROUGH,
+
+  /** From memory. A client that reconnects after a crash loses unflushed writes unnoticed. */
+  WRITEBACK
+}
