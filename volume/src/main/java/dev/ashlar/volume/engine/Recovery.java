@@ -49,6 +49,26 @@ final class Recovery {
     return state;
   }
 
+  /** Replays the batches that another process has appended, unless they include a checkpoint. */
+  static boolean catchUp(VolumeState state) throws AshlarException {
+    Footer last = Footer.readLast(state.source);
+    if (last.checkpoint() != state.locked(state.tail::checkpoint)) {
+      return false;
+    }
+    long end = state.locked(state.tail::end);
+    Deque<Footer> footers = new ArrayDeque<>(List.of(last));
+    while (footers.getFirst().previous() >= end) {
+      footers.addFirst(Footer.read(state.source, footers.getFirst().previous()));
+    }
+    state.change(() -> {
+      for (Footer footer : footers) {
+        replay(footer, state);
+      }
+      state.tail.resumeAfter(last, state.tail.batchesSinceCheckpoint() + footers.size());
+    });
+    return true;
+  }
+
   private static NumberList readManifest(LogSource log, List<Footer> batches)
       throws AshlarException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();

@@ -59,6 +59,15 @@ public final class Volume implements BlockDevice {
     return new Volume(Recovery.recover(log, config), null);
   }
 
+  /**
+   * Brings a read-only volume up to date after its log has grown. One thread at a time may call
+   * this while others read. Returns false if the volume must be opened again, because a checkpoint
+   * may have punched the log.
+   */
+  public boolean catchUp() throws AshlarException {
+    return Recovery.catchUp(state);
+  }
+
   /** Fails with INVALID if no volume can have this size. */
   public static void checkSize(long size) throws AshlarException {
     if (size <= 0 || size > MAX_BYTES) {

@@ -60,6 +60,11 @@ public final class LogTail {
     volumeBytes = bytes;
   }
 
+  /** The start of the batch in which the latest manifest begins. */
+  public long checkpoint() {
+    return checkpoint;
+  }
+
   public int batchesSinceCheckpoint() {
     return batchesSinceCheckpoint;
   }
