@@ -570,6 +570,20 @@ public final class AshlarFileSystem implements AutoCloseable {
     return Optional.ofNullable(usage(inode).writer());
   }
 
+  /**
+   * Ends the write lease of a file, if there is one, as if it had expired. Its holder loses the
+   * changes since its last fsync. Needs feature level 4.
+   */
+  public void breakLease(long inode) throws AshlarException {
+    breakLease(inode, "", new byte[0]);
+  }
+
+  /** Like {@link #breakLease(long)}, but fails with CONFLICT unless an xattr has this value. */
+  public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
+    FeatureLevel.require(featureLevel(), FeatureLevel.STEPWISE, "Breaking a lease");
+    masters.submit(new Command.BreakLease(inode, xattr, expected), MasterReply.Done.class);
+  }
+
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
   public int featureLevel() throws AshlarException {
     return services.level().current();

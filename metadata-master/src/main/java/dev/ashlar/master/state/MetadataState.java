@@ -105,6 +105,7 @@ public final class MetadataState {
           case Command.CommitPack m ->
               new Packing(c, leases, contents, names, commits, staging, writers).commit(client, m);
           case Command.ReleaseLease m -> writers.release(client, m);
+          case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);
           case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);

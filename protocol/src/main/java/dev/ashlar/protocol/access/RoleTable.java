@@ -78,6 +78,7 @@ public final class RoleTable {
         Command.Allocate.class,
         Command.Commit.class,
         Command.ReleaseLease.class,
+        Command.BreakLease.class,
         Command.Truncate.class,
         Command.Unlink.class,
         Command.Rmdir.class,

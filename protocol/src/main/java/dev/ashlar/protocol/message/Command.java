@@ -221,4 +221,14 @@ public sealed interface Command {
   @Tag(20)
   record Mknod(long parent, String name, int mode, int uid, int gid, String policy)
       implements Command {}
+
+  /**
+   * Ends the write lease of a file as if it had expired. Does nothing if there is none. Answered by
+   * Done.
+   *
+   * @param attribute if not empty, CONFLICT unless this extended attribute has the value {@code
+   *     expected}
+   */
+  @Tag(3000)
+  record BreakLease(long inode, String attribute, byte[] expected) implements Command {}
 }

@@ -85,6 +85,8 @@ public final class CommandGuard {
       case Command.Create m -> create(m);
       case Command.Stage m -> entries.stage(m.policyParent());
       case Command.AcquireLease m -> permissions.require(m.inode(), Mode.WRITE);
+      case Command.BreakLease m ->
+          permissions.requireOwner(permissions.visible(m.inode()), "break its lease");
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE ->
           requireOpenable(m.inode());
       case PosixCommand.HoldFile m -> permissions.require(m.inode(), Mode.WRITE);

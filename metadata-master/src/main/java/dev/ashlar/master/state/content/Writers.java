@@ -4,10 +4,12 @@ import dev.ashlar.master.state.namespace.Names;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -17,6 +19,8 @@ import dev.ashlar.protocol.message.MasterReply.Allocated;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
 import dev.ashlar.protocol.message.MasterReply.Done;
 import dev.ashlar.protocol.message.MasterReply.Opened;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -122,6 +126,22 @@ public final class Writers {
   public MasterReply release(long client, Command.ReleaseLease m) {
     leases.require(m.inode(), m.epoch(), client);
     contents.letGo(m.inode());
+    return new Done();
+  }
+
+  public MasterReply breakLease(Command.BreakLease m) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Breaking a lease");
+    Inodes.file(c, m.inode());
+    if (!m.attribute().isEmpty()) {
+      if (m.attribute().getBytes(StandardCharsets.UTF_8).length > Keys.MAX_NAME_BYTES
+          || !Arrays.equals(c.bytes(Inodes.xattrKey(m.inode(), m.attribute())), m.expected())) {
+        throw new Refusal(
+            ErrorCode.CONFLICT, Inodes.path(c, m.inode()) + ": its writer has changed");
+      }
+    }
+    if (c.lease(m.inode()) != null) {
+      contents.letGo(m.inode());
+    }
     return new Done();
   }
 
