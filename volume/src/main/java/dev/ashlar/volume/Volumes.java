@@ -35,6 +35,7 @@ public final class Volumes {
   private final AshlarFileSystem fs;
   private final World world;
   private final Attacher attacher;
+  private final Renamer renamer;
   private final Duration ioTimeout;
 
   /** The initial content of a volume. */
@@ -54,6 +55,7 @@ public final class Volumes {
     this.ioTimeout = ioTimeout;
     catalog = new Catalog(fs, world);
     attacher = new Attacher(catalog, process, ioTimeout);
+    renamer = new Renamer(catalog, attacher);
   }
 
   /** Fails if the cluster cannot be reached, or needs {@code ashlar upgrade} first. */
@@ -118,6 +120,7 @@ public final class Volumes {
     requireKind(name, false);
     requireSupport();
     catalog.requireAbsent(name);
+    renamer.requireFinished(name);
     try (Unfinished file = new Unfinished(name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
       LeasedLog log = attacher.leaseNew(name, inode);
@@ -223,6 +226,11 @@ public final class Volumes {
     }
   }
 
+  /** Renames a detached volume and its snapshots. After an interruption, repeat the call. */
+  public void rename(VolumeName from, VolumeName to) throws AshlarException {
+    renamer.rename(from, to);
+  }
+
   /** Takes a crash-consistent snapshot that contains every write flushed before this call. */
   public void snapshot(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
@@ -235,6 +243,7 @@ public final class Volumes {
     requireKind(snapshot, true);
     requireKind(name, false);
     catalog.requireAbsent(name);
+    renamer.requireFinished(name);
     long originBytes = catalog.get(snapshot).size();
     long inode = cloneLog(snapshot, name.toString());
     catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());

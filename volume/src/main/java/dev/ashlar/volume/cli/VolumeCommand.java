@@ -51,6 +51,10 @@ public final class VolumeCommand implements CliCommand {
               "rollback NAME@SNAP",
               "return a detached volume to a snapshot",
               call -> call.volumes().rollback(call.snapshot(0))),
+          VolumeAction.of(
+              "rename NAME NEW",
+              "rename a detached volume and its snapshots",
+              call -> call.volumes().rename(call.volume(0), call.volume(1))),
           ImageImport.ACTION,
           ImageExport.ACTION);
 
@@ -78,7 +82,7 @@ public final class VolumeCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "create, snapshot, clone, import and export block volumes";
+    return "create, snapshot, clone, import, export and map block volumes";
   }
 
   @Override
