@@ -1,0 +1,145 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Imports of virtual disks and compressed images. */
+@Tag("extended")
+class VolumeImportTest {
+  private static LocalCluster cluster;
+  private VolumeRig rig;
+
+  @BeforeAll
+  static void startCluster() throws IOException {
+    VolumeRig.require(
+        "qemu-utils, xz-utils, zstd, bzip2 and lz4", "type qemu-img xz zstd bzip2 lz4");
+    cluster = LocalCluster.start(1, 3, "rs-2-1");
+  }
+
+  @AfterAll
+  static void stopCluster() throws IOException {
+    if (cluster != null) {
+      cluster.close();
+    }
+  }
+
+  @TempDir Path dir;
+
+  @BeforeEach
+  void createImage() throws IOException {
+    rig = VolumeShell.rig(cluster, dir);
+    rig.sh("seq 200000 > raw; truncate -s 9M raw; seq 100000 >> raw; truncate -s 16M raw");
+  }
+
+  @AfterEach
+  void stopProcesses() {
+    rig.close();
+  }
+
+  private void assertHoldsTheDisk(String volume) {
+    rig.volume("export " + volume + " ./copy");
+    rig.sh("cmp raw copy");
+    assertTrue(rig.info(volume, "usedBytes") < 3 << 20);
+  }
+
+  @Test
+  void virtualDisksAreConverted() {
+    List<String> formats =
+        List.of(
+            "qcow2",
+            "qcow2 -c",
+            "qcow",
+            "qed",
+            "vmdk",
+            "vmdk -o subformat=streamOptimized",
+            "vhdx",
+            "vdi",
+            "vpc -o force_size",
+            "parallels");
+    for (int i = 0; i < formats.size(); i++) {
+      rig.sh("rm -f image; qemu-img convert -f raw -O " + formats.get(i) + " raw image");
+      rig.volume("import ./image disk" + i);
+      assertHoldsTheDisk("disk" + i);
+    }
+  }
+
+  @Test
+  void compressedImagesAndStreamsAreUnpacked() throws IOException {
+    for (String program : List.of("gzip", "xz", "lzma", "zstd", "bzip2", "lz4")) {
+      rig.sh(program + " -1 < raw > image");
+      rig.volume("import ./image " + program);
+      assertHoldsTheDisk(program);
+    }
+    rig.sh(
+        """
+        qemu-img convert -f raw -O qcow2 raw disk
+        xz -1 < disk | ./ashlar volume import - piped
+        [ -z "$(ls -A tmp)" ]
+        cp disk 'json:{a},b $(c)'; ./ashlar volume import 'json:{a},b $(c)' odd
+        """);
+    assertHoldsTheDisk("piped");
+    assertHoldsTheDisk("odd");
+    rig.tryVolume("import - bytes --format raw", Files.readAllBytes(dir.resolve("disk")))
+        .mustSucceed();
+    rig.volume("export bytes ./copy");
+    rig.sh("cmp disk copy");
+  }
+
+  private void assertRefused(String script, String message) {
+    rig.sh("rm -f image*; " + script);
+    rig.volumeFails("import ./image bad", 1, message);
+  }
+
+  @Test
+  void imagesThatNameOtherFilesAreRefused() {
+    rig.sh("qemu-img convert -f raw -O vmdk raw base.vmdk");
+    assertRefused("qemu-img create -f qcow2 -b $PWD/raw -F raw image", "backing file");
+    assertRefused(
+        "qemu-img create -f qcow2 -b $PWD/raw -F raw image1; gzip < image1 > image",
+        "backing file");
+    assertRefused("qemu-img create -f qed -b $PWD/raw -F raw image", "backing file");
+    assertRefused("qemu-img create -f vmdk -b $PWD/base.vmdk -F vmdk image", "backing file");
+    assertRefused(
+        "qemu-img create -f qcow2 -o data_file=$PWD/image.data image 1M", "external data file");
+    assertRefused("qemu-img create -f vmdk -o subformat=monolithicFlat image 1M", "extent files");
+    assertRefused(
+        "qemu-img create -f vmdk -o subformat=twoGbMaxExtentSparse image1 1M; mv image1-s001 image",
+        "extent files");
+    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("bad"));
+  }
+
+  @Test
+  void damagedImagesAndArchivesAreRefused() {
+    for (String format : List.of("qcow2", "vmdk", "vdi", "vhdx", "vpc", "qed")) {
+      assertRefused(
+          "qemu-img convert -f raw -O "
+              + format
+              + " raw image; truncate -s $(($(stat -c %s image) * 2 / 3)) image",
+          "image");
+    }
+    assertRefused("gzip < raw > image; truncate -s -9 image", "gzip failed");
+    assertRefused("tar czf image raw", "extract");
+    rig.volumeFails("import ./raw bad --format qcow2", 1, "is raw, not qcow2");
+    rig.volumeFails("import ./raw bad --format iso", 2, "--format");
+    rig.mustFail(
+        """
+        qemu-img convert -f raw -O vdi raw disk
+        mkdir bin; for tool in env bash sed readlink dirname find flock; do ln -s "$(command -v $tool)" bin; done
+        PATH=$PWD/bin ./ashlar volume import disk bad
+        """,
+        "qemu-img convert -f vdi -O raw");
+    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("bad"));
+  }
+}

@@ -1,0 +1,31 @@
+package dev.ashlar.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.stream.Collectors;
+
+/** Gives the scripts of a {@link VolumeRig} the program as {@code ./ashlar}. */
+final class VolumeShell {
+  private VolumeShell() {}
+
+  /** Logs, temporary files and mappings stay in the scratch directory. */
+  static VolumeRig rig(LocalCluster cluster, Path dir) throws IOException {
+    String program =
+        Shell.command("--cluster", cluster.address()).stream()
+            .map(word -> "'" + word + "'")
+            .collect(Collectors.joining(" "));
+    Path script = dir.resolve("ashlar");
+    Files.createDirectory(dir.resolve("tmp"));
+    Files.writeString(
+        script,
+        "#!/bin/sh\nd='"
+            + dir
+            + "'\nexport HOME=$d TMPDIR=$d/tmp ASHLAR_MAPPINGS=$d/m\nexec "
+            + program
+            + " \"$@\"\n");
+    Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
+    return new VolumeRig(cluster, dir);
+  }
+}

@@ -1,0 +1,49 @@
+package dev.ashlar.volume.cli;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/**
+ * A temporary file. On Linux it has no name, so it disappears even if this process is killed.
+ *
+ * @param path opens the file again, in this process
+ */
+record ScratchFile(FileChannel channel, Path path) implements AutoCloseable {
+  private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
+
+  static ScratchFile create(Path directory) throws IOException {
+    Path name = Files.createTempFile(directory, "ashlar-import-", "").toRealPath();
+    FileChannel channel = FileChannel.open(name, StandardOpenOption.WRITE);
+    if (Files.isDirectory(DESCRIPTORS)) {
+      try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(DESCRIPTORS)) {
+        for (Path descriptor : descriptors) {
+          if (isLinkTo(descriptor, name)) {
+            Files.delete(name);
+            return new ScratchFile(channel, descriptor);
+          }
+        }
+      }
+    }
+    return new ScratchFile(channel, name);
+  }
+
+  private static boolean isLinkTo(Path descriptor, Path file) {
+    try {
+      return Files.readSymbolicLink(descriptor).equals(file);
+    } catch (IOException e) {
+      return false; // another thread has closed it
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    channel.close();
+    if (!path.startsWith(DESCRIPTORS)) {
+      Files.deleteIfExists(path);
+    }
+  }
+}
