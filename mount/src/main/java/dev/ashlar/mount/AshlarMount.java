@@ -2,6 +2,7 @@ package dev.ashlar.mount;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.linux.Errno;
@@ -41,16 +42,17 @@ public final class AshlarMount implements Closeable {
     posix = new PosixFileSystem(fs);
     HandleTable handles = new HandleTable();
     OutageRetry retry = new OutageRetry(timeout);
+    MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
     operations =
         new FuseFileSystem(
-            new MountNames(fs, posix, inodes),
-            new MountAttributes(fs, posix, inodes, handles, retry),
-            node -> new DirectoryCursor(fs, posix, inodes, node),
-            new MountFiles(posix, inodes, handles, device, retry),
+            new MountNames(fs, posix, inodes, volumes),
+            new MountAttributes(fs, posix, inodes, handles, retry, volumes),
+            node -> new DirectoryCursor(fs, posix, inodes, volumes, node),
+            new MountFiles(posix, inodes, handles, device, retry, volumes),
             new MountXattrs(fs, inodes),
             new MountLocks(posix.locks(), inodes, handles, device, timeout),
             ErrorNumbers::of,
-            EnumSet.allOf(FuseFileSystem.Feature.class),
+            EnumSet.complementOf(EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO)),
             READERS);
     invalidator =
         Thread.ofPlatform()

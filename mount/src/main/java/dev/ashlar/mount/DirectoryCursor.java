@@ -22,6 +22,7 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
   private final AshlarFileSystem fs;
   private final PosixFileSystem posix;
   private final Inodes inodes;
+  private final MountVolumes volumes;
   private final long inode;
 
   /** The name to continue after, by offset. The kernel may use only a part of the last reply. */
@@ -29,10 +30,12 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
 
   private long endOffset = -1;
 
-  DirectoryCursor(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes, long node) {
+  DirectoryCursor(
+      AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes, MountVolumes volumes, long node) {
     this.fs = fs;
     this.posix = posix;
     this.inodes = inodes;
+    this.volumes = volumes;
     this.inode = inodes.inode(node);
   }
 
@@ -59,7 +62,8 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
     resumeAfter.clear();
     resumeAfter.put(position, after);
     for (MasterReply.Entry entry : page.entries()) {
-      NodeInfo info = inodes.describeListed(posix.current(entry.attr()));
+      NodeInfo info =
+          inodes.describeListed(posix.current(volumes.seen(inode, entry.name(), entry.attr())));
       if (!reply.add(entry.name(), info.stat().ino(), info.stat().mode(), info)) {
         break;
       }

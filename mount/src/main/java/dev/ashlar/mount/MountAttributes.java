@@ -16,7 +16,8 @@ record MountAttributes(
     PosixFileSystem posix,
     Inodes inodes,
     HandleTable handles,
-    OutageRetry retry)
+    OutageRetry retry,
+    MountVolumes volumes)
     implements AttributeOperations {
   private static final int PERMISSIONS = 07777;
   private static final int SETUID = 04000;
@@ -57,6 +58,9 @@ record MountAttributes(
       change = change.modifiedNs(update.modified().toNanos());
     }
     if (update.size() != null) {
+      if (update.handle() == null) {
+        volumes.checkFile(inode);
+      }
       Attr resized =
           update.handle() == null
               ? posix.truncate(inode, update.size())

@@ -23,7 +23,8 @@ record MountFiles(
     Inodes inodes,
     HandleTable handles,
     KernelCache kernel,
-    OutageRetry retry)
+    OutageRetry retry,
+    MountVolumes volumes)
     implements FileOperations {
   private static final int O_ACCMODE = 3;
   private static final int O_APPEND = 02000;
@@ -52,6 +53,9 @@ record MountFiles(
   @Override
   public OpenReply open(long node, int flags) throws IOException {
     OpenMode mode = (flags & O_ACCMODE) == 0 ? OpenMode.READ : OpenMode.WRITE;
+    if (mode == OpenMode.WRITE) {
+      volumes.checkFile(inodes.inode(node));
+    }
     OpenFile file = ErrorNumbers.onInode(() -> posix.open(inodes.inode(node), mode));
     if (file.attr().links() == 0 && handles.count(file.inode()) == 0) {
       file.closeInBackground();

@@ -11,7 +11,7 @@ import dev.ashlar.protocol.NodeType;
 import java.io.IOException;
 
 /** The namespace. Each change is durable when it returns. */
-record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes)
+record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes, MountVolumes volumes)
     implements NameOperations {
   static Owner owner(NewNode node) {
     return new Owner(node.uid(), node.gid());
@@ -19,13 +19,18 @@ record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes)
 
   @Override
   public NodeInfo lookup(long parent, String name) throws IOException {
-    return inodes.describe(posix.lookup(inodes.inode(parent), name));
+    long directory = inodes.inode(parent);
+    return inodes.describe(volumes.seen(directory, name, posix.lookup(directory, name)));
   }
 
   @Override
   public NodeInfo mkdir(NewNode node) throws IOException {
+    long parent = inodes.inode(node.parent());
     return inodes.describe(
-        posix.mkdir(inodes.inode(node.parent()), node.name(), node.permissions(), owner(node)));
+        volumes.seen(
+            parent,
+            node.name(),
+            posix.mkdir(parent, node.name(), node.permissions(), owner(node))));
   }
 
   @Override
@@ -53,11 +58,13 @@ record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes)
 
   @Override
   public NodeInfo link(long node, long parent, String name) throws IOException {
+    volumes.checkFile(inodes.inode(node)); // the other name would not be guarded
     return inodes.describe(posix.current(fs.link(inodes.inode(node), inodes.inode(parent), name)));
   }
 
   @Override
   public void unlink(long parent, String name) throws IOException {
+    volumes.checkEntry(inodes.inode(parent), name);
     posix.unlink(inodes.inode(parent), name);
   }
 
@@ -72,6 +79,8 @@ record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes)
     if ((flags & ~(RENAME_NOREPLACE | RENAME_EXCHANGE)) != 0) {
       throw new Errno(Errno.EINVAL, "rename flags");
     }
+    volumes.checkEntry(inodes.inode(parent), name);
+    volumes.checkEntry(inodes.inode(newParent), newName);
     posix.rename(
         inodes.inode(parent),
         name,
@@ -79,5 +88,6 @@ record MountNames(AshlarFileSystem fs, PosixFileSystem posix, Inodes inodes)
         newName,
         flags == RENAME_NOREPLACE,
         flags == RENAME_EXCHANGE);
+    volumes.named(inodes.inode(newParent), newName);
   }
 }

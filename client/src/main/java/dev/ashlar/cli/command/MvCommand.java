@@ -99,6 +99,8 @@ public final class MvCommand implements CliCommand {
     if (place.existing() != null && !place.existing().isDirectory() && from.attr().isDirectory()) {
       throw new FailedException(place.path() + " is not a directory and cannot be replaced by one");
     }
+    files.protectVolumes(from.parent(), from.name());
+    files.protectVolumes(place.parent(), place.name());
     if (!from.attr().isDirectory()) {
       targets.take(place);
     }

@@ -104,6 +104,7 @@ public final class RmCommand implements CliCommand {
         }
         throw e;
       }
+      files.protectVolumes(r.parent(), r.name());
       if (!r.attr().isDirectory()) {
         if (operand.endsWith("/")) {
           throw new FailedException(path + " is not a directory");

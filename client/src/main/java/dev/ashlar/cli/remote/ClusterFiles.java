@@ -8,6 +8,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -15,7 +16,16 @@ import java.util.Iterator;
 import java.util.List;
 
 /** {@link RemoteFiles} of a real cluster. */
-public record ClusterFiles(AshlarFileSystem fs) implements RemoteFiles {
+public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements RemoteFiles {
+  public ClusterFiles(AshlarFileSystem fs) {
+    this(fs, new VolumeGuard(fs));
+  }
+
+  @Override
+  public void protectVolumes(long parent, String name) throws AshlarException {
+    volumes.check(parent, name);
+  }
+
   @Override
   public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {
     return fs.resolve(path, followLast);

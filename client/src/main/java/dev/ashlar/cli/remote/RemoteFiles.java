@@ -49,6 +49,11 @@ public interface RemoteFiles extends RemoteNames {
     };
   }
 
+  /**
+   * Call before an entry is removed, moved or replaced; see {@link dev.ashlar.client.VolumeGuard}.
+   */
+  default void protectVolumes(long parent, String name) throws AshlarException {}
+
   Attr mkdir(long parent, String name, int mode) throws AshlarException;
 
   void unlink(long parent, String name) throws AshlarException;

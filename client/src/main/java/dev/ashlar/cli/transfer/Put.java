@@ -257,7 +257,7 @@ public final class Put {
     try (SourceFile in = new SourceFile(source, stat);
         FileWriter writer = files.stage(place.parent(), place.name(), options)) {
       boolean grew = in.copyTo(writer, progress);
-      Attr stored = writer.commit();
+      Attr stored = commit(writer, place);
       tree.ensureModified(stored, options);
       if (grew) {
         progress.warn(
@@ -271,8 +271,14 @@ public final class Put {
     try (FileWriter writer = files.stage(place.parent(), place.name(), options)) {
       writer.transferFrom(new CountedSource(in, progress, null));
       awaitSignal(place);
-      var _ = writer.commit();
+      var _ = commit(writer, place);
     }
+  }
+
+  /** A volume may have been attached during the upload. */
+  private Attr commit(FileWriter writer, Place place) throws IOException {
+    files.protectVolumes(place.parent(), place.name());
+    return writer.commit();
   }
 
   private static void awaitSignal(Place place) throws IOException {

@@ -86,6 +86,9 @@ final class RemoteTree {
     if (place.existing() != null && place.existing().isDirectory()) {
       throw new FailedException(place.path() + " is a directory and cannot be overwritten");
     }
+    if (place.existing() != null) {
+      files.protectVolumes(place.parent(), place.name());
+    }
   }
 
   /** Corrects a new file's time, because a commit cannot express time zero. Thread-safe. */

@@ -28,6 +28,7 @@ final class Dispatcher {
   private static final int BIG_WRITES = 1 << 5;
   private static final int FLOCK_LOCKS = 1 << 10;
   private static final int DO_READDIRPLUS = 1 << 13;
+  private static final int ASYNC_DIO = 1 << 15;
   private static final int PARALLEL_DIROPS = 1 << 18;
   private static final int MAX_PAGES = 1 << 22;
   private static final int CACHE_SYMLINKS = 1 << 23;
@@ -131,10 +132,7 @@ final class Dispatcher {
     }
   }
 
-  /**
-   * Omits WRITEBACK_CACHE, with which the kernel ignores foreign size changes, and ASYNC_DIO, which
-   * can leave stale pages.
-   */
+  /** Omits WRITEBACK_CACHE, with which the kernel ignores foreign size changes. */
   private void init(FuseRequest in, ByteBuffer out) {
     int wanted = ASYNC_READ | BIG_WRITES | PARALLEL_DIROPS | MAX_PAGES | CACHE_SYMLINKS | INIT_EXT;
     if (fs.locks() != null) {
@@ -145,6 +143,9 @@ final class Dispatcher {
     }
     if (fs.features().contains(FuseFileSystem.Feature.CLEARS_SETID)) {
       wanted |= HANDLE_KILLPRIV_V2;
+    }
+    if (fs.features().contains(FuseFileSystem.Feature.ASYNC_DIRECT_IO)) {
+      wanted |= ASYNC_DIO;
     }
     out.putInt(MAJOR).putInt(Math.min(in.intAt(4), MINOR));
     out.putInt(in.intAt(8)).putInt(in.intAt(12) & wanted);

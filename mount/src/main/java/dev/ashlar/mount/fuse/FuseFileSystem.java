@@ -33,6 +33,8 @@ public record FuseFileSystem(
     /** The file system clears setuid and setgid bits, which saves a request per write. */
     CLEARS_SETID,
     /** A signal to the caller may interrupt the thread of its operation. */
-    INTERRUPTS
+    INTERRUPTS,
+    /** Direct I/O runs in parallel. Safe only for files that bypass the page cache. */
+    ASYNC_DIRECT_IO
   }
 }

@@ -1,0 +1,196 @@
+package dev.ashlar.client;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.security.Credentials;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps file commands and mounts away from the files that only {@code ashlar volume} may change:
+ * snapshots, and volumes that are attached or have snapshots. The masters cannot enforce this,
+ * because the volume commands use the same operations. Thread-safe.
+ */
+@NullMarked
+public final class VolumeGuard {
+  private static final int PAGE_ENTRIES = 200;
+  private static final long CLIENT_LOCKS_START = 1L << 62;
+
+  /**
+   * @param directory the inode of the volume directory, or 0 if there is none
+   * @param path that directory, the directories above it, and a symbolic link that leads to it
+   */
+  private record Location(long directory, Set<Long> path) {
+    static final Location NONE = new Location(0, Set.of());
+
+    boolean mayLeadThrough(long parent, String name) {
+      return parent == Attr.ROOT
+          ? path.size() > 1 || VolumeFiles.DIRECTORY.equals("/" + name)
+          : path.contains(parent);
+    }
+  }
+
+  private final AshlarFileSystem fs;
+  private volatile @Nullable Location location;
+
+  public VolumeGuard(AshlarFileSystem fs) {
+    this.fs = fs;
+  }
+
+  /** Looks for the volume directory again at the next check. */
+  public synchronized void invalidate() {
+    location = null;
+  }
+
+  public boolean isVolumeDirectory(long inode) throws AshlarException {
+    return location().directory == inode;
+  }
+
+  /**
+   * Fails with CONFLICT if removing, moving, replacing or writing this entry would harm a volume.
+   * The entry need not exist. A check outside of the volume directory rarely sends a request.
+   */
+  public void check(long parent, String name) throws AshlarException {
+    Location volumes = location();
+    boolean inside = parent == volumes.directory;
+    if (!inside && !volumes.mayLeadThrough(parent, name)) {
+      return;
+    }
+    Attr entry;
+    try {
+      entry = fs.lookup(parent, name);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_FOUND) {
+        return;
+      }
+      throw e;
+    }
+    if (inside) {
+      checkFile(parent, name, entry);
+    } else if (volumes.path.contains(entry.inode())) {
+      checkAll(volumes.directory);
+    }
+  }
+
+  private void checkAll(long directory) throws AshlarException {
+    MasterReply.Entries page;
+    String after = "";
+    do {
+      page = fs.readdirCommitted(directory, after, PAGE_ENTRIES);
+      for (MasterReply.Entry entry : page.entries()) {
+        checkFile(directory, entry.name(), entry.attr());
+        after = entry.name();
+      }
+    } while (page.more());
+  }
+
+  private void checkFile(long directory, String name, Attr file) throws AshlarException {
+    if (file.type() != FileType.FILE || !fs.services().level().hasExtents()) {
+      return;
+    }
+    String path = VolumeFiles.DIRECTORY + "/" + name;
+    if (name.startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
+      if (fs.leaseHolder(file.inode()).isPresent()) {
+        throw refusal(path + " belongs to a running 'ashlar volume' command; wait for it to end");
+      }
+      return;
+    }
+    if (name.contains("@")) {
+      throw refusal(path + " is a snapshot; to remove it, use 'ashlar volume rm " + name + "'");
+    }
+    String commands = "'ashlar volume rm " + name + "' or 'ashlar volume rename " + name + " NEW'";
+    Optional<String> user = fs.leaseHolder(file.inode());
+    if (user.isEmpty()) {
+      user = gatewayHost(file.inode());
+    }
+    if (user.isPresent()) {
+      throw refusal(
+          path
+              + " is a volume that is attached on "
+              + user.get()
+              + "; disconnect its clients, then use "
+              + commands);
+    }
+    List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
+    if (!next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
+      throw refusal(path + " is a volume that has snapshots; use " + commands);
+    }
+  }
+
+  /** Finds a gateway whose clients are connected but have not written yet. */
+  private Optional<String> gatewayHost(long inode) throws AshlarException {
+    PosixRequest.TestLock test =
+        new PosixRequest.TestLock(
+            0,
+            new PosixCommand.LockKey(inode, false, 0),
+            new PosixCommand.LockRange(CLIENT_LOCKS_START, FileLocks.END, true),
+            0);
+    return fs.services().masters().query(test, MasterReply.class) instanceof PosixReply.Blocked lock
+        ? Optional.of(lock.host())
+        : Optional.empty();
+  }
+
+  private static AshlarException refusal(String message) {
+    return new AshlarException(ErrorCode.CONFLICT, message);
+  }
+
+  private Location location() throws AshlarException {
+    Location known = location;
+    return known != null ? known : locateOnce();
+  }
+
+  private synchronized Location locateOnce() throws AshlarException {
+    Location found = location;
+    if (found == null) {
+      found = mayAccessVolumes() ? locate() : Location.NONE;
+      location = found;
+    }
+    return found;
+  }
+
+  /** Asking without the right to do so would fill the audit log. */
+  private boolean mayAccessVolumes() {
+    Credentials credentials = fs.credentials();
+    if (credentials == null) {
+      return true;
+    }
+    Caller caller = Caller.of(credentials.identity());
+    return !caller.volume().isEmpty()
+        || caller.path().equals("/")
+        || (caller.path() + "/").startsWith(VolumeFiles.DIRECTORY + "/");
+  }
+
+  private Location locate() throws AshlarException {
+    try {
+      Attr entry = fs.resolve(VolumeFiles.DIRECTORY, false).attr();
+      Set<Long> path = new HashSet<>(Set.of(entry.inode()));
+      if (entry.isDirectory()) {
+        return new Location(entry.inode(), path);
+      }
+      long directory = fs.resolve(VolumeFiles.DIRECTORY + "/.").attr().inode();
+      long ancestor = directory;
+      for (String up = "/.."; ancestor != Attr.ROOT; up += "/..") {
+        path.add(ancestor);
+        ancestor = fs.resolve(VolumeFiles.DIRECTORY + up).attr().inode();
+      }
+      return new Location(directory, path);
+    } catch (AshlarException e) {
+      return switch (e.code()) {
+        case NOT_FOUND, NOT_DIRECTORY, INVALID, NAME_TOO_LONG, PERMISSION -> Location.NONE;
+        default -> throw e;
+      };
+    }
+  }
+}

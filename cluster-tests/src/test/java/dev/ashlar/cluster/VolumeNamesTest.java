@@ -1,0 +1,168 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Renaming volumes, and keeping file commands and mounts away from them. */
+@Tag("extended")
+class VolumeNamesTest {
+  private static LocalCluster cluster;
+  private VolumeRig rig;
+
+  @BeforeAll
+  static void startCluster() throws IOException {
+    VolumeRig.requireClients();
+    cluster = LocalCluster.start(1, 3, "rs-2-1");
+  }
+
+  @AfterAll
+  static void stopCluster() throws IOException {
+    if (cluster != null) {
+      cluster.close();
+    }
+  }
+
+  @BeforeEach
+  void createImage(@TempDir Path dir) throws IOException {
+    rig = VolumeShell.rig(cluster, dir);
+    rig.sh("seq 100000 > image; truncate -s 1M image");
+  }
+
+  @AfterEach
+  void stopProcesses() {
+    rig.close();
+  }
+
+  private void assertIntact(String... names) {
+    for (String name : names) {
+      rig.volume("export " + name + " ./copy");
+      rig.sh("cmp image copy");
+    }
+  }
+
+  /** Connects a client that does not write. */
+  private VolumeRig.Job connect(String volume) throws IOException {
+    rig.gateway("a");
+    VolumeRig.Job client = rig.background("exec qemu-io -f raw $(uri a " + volume + ")");
+    client.type("read 0 512", "read 512");
+    return client;
+  }
+
+  @Test
+  void fileCommandsSpareSnapshotsAndAttachedVolumes() throws IOException {
+    for (String name : List.of("a-idle", "live", "saved")) {
+      rig.volume("import ./image " + name);
+    }
+    rig.volume("snapshot saved@s");
+    rig.sh(
+        "mkdir -p tree/.volumes; cp image tree/.volumes/saved@s; ln -s .volumes tree/link; ./ashlar put -r tree/link image /");
+    VolumeRig.Job client = connect("live");
+    for (String command :
+        List.of(
+            "rm -r /.volumes",
+            "mv /.volumes /old",
+            "rm -f /link/live",
+            "mv /.volumes/live /x",
+            "mv /image /.volumes/live",
+            "put - /.volumes/live")) {
+      rig.mustFail("./ashlar " + command, "ashlar volume rm live");
+    }
+    for (String command :
+        List.of(
+            "rm /link/../.volumes/saved@s",
+            "put image /link/saved@s",
+            "cp /image /.volumes/saved@s",
+            "put -r tree/.volumes /")) {
+      rig.mustFail("./ashlar " + command, "ashlar volume rm saved@s");
+    }
+    rig.mustFail("./ashlar rm /.volumes/saved", "has snapshots");
+    assertIntact("a-idle", "live", "saved", "saved@s");
+    client.type("write -f 0 1024", "wrote 1024");
+    rig.sh("./ashlar cp /.volumes/saved@s /backup; ./ashlar rm /.volumes/a-idle");
+  }
+
+  @Test
+  void mountsSpareSnapshotsAndAttachedVolumes() throws IOException {
+    VolumeRig.require("root and FUSE", "[ $(id -u) = 0 -a -w /dev/fuse ]");
+    rig.sh("mkdir mnt; ./ashlar mount mnt");
+    try {
+      rig.sh("touch mnt/other");
+      rig.volume("import ./image used");
+      rig.volume("import ./image free");
+      rig.volume("snapshot used@s");
+      connect("used");
+      for (String file : List.of("used", "used@s")) {
+        for (String command :
+            List.of(
+                "rm $f",
+                "mv $f mnt/x",
+                "mv mnt/other $f",
+                "truncate -s 0 $f",
+                ": >> $f",
+                "ls -l mnt/.volumes; : > $f",
+                "ln $f mnt/y",
+                "python3 -c \"import os; os.truncate('$f', 0)\"")) {
+          rig.mustFail("f=mnt/.volumes/" + file + "; " + command, "Device or resource busy");
+        }
+      }
+      rig.mustFail("mv mnt/.volumes mnt/old", "Device or resource busy");
+      rig.sh(
+          "cat mnt/.volumes/used@s > /dev/null; rm mnt/.volumes/free; grep 'ashlar volume rm used@s' .local/state/ashlar/*");
+      assertIntact("used", "used@s");
+    } finally {
+      rig.sh("./ashlar umount --force mnt");
+    }
+  }
+
+  @Test
+  void renameMovesSnapshotsAndOrigins() throws IOException {
+    rig.volume("import ./image old");
+    rig.volume("snapshot old@s");
+    rig.volume("clone old@s child");
+    rig.volumeFails("rename old child", 1, "already exists");
+    rig.volumeFails("rename missing new", 1, "does not exist");
+    rig.volumeFails("rename old@s new", 2, "without '@'");
+    VolumeRig.Job client = connect("old");
+    rig.volumeFails("rename old new", 1, "disconnect its clients");
+    client.mustSucceed();
+    rig.volume("rename old new");
+    assertIntact("new", "new@s");
+    assertTrue(rig.volume("info child").contains("new@s"));
+    rig.volumeFails("info old@s", 1, "does not exist");
+  }
+
+  @Test
+  void anInterruptedRenameIsFinishedByRepeatingIt() throws IOException {
+    rig.volume("import ./image before");
+    rig.volume("snapshot before@1");
+    rig.volume("snapshot before@2");
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      long directory = fs.resolve("/.volumes").attr().inode();
+      fs.setxattr(
+          fs.lookup(directory, "before").inode(),
+          "system.volume.renamed-from",
+          "before".getBytes(StandardCharsets.UTF_8),
+          false,
+          false);
+      fs.rename(directory, "before", directory, "after", true, false);
+      fs.rename(directory, "before@1", directory, "after@1", true, false);
+    }
+    rig.volumeFails("create before 1m", 1, "ashlar volume rename before after");
+    rig.volume("rename before after");
+    assertIntact("after", "after@1", "after@2");
+    rig.volume("create before 1m");
+  }
+}
