@@ -1,7 +1,11 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
 import java.util.logging.Level;
@@ -57,6 +61,26 @@ final class Logs {
   static void toFile(Path file, long limitBytes) throws IOException {
     removeHandlers();
     install(new BoundedLog(file, limitBytes));
+  }
+
+  /** The file that --log names, or one in the user's state directory. */
+  static Path chosenFile(Invocation in, String defaultName) {
+    String home =
+        Objects.requireNonNullElse(in.terminal().variable("HOME"), System.getProperty("user.home"));
+    return Path.of(in.text("log", home + "/.local/state/ashlar/" + defaultName))
+        .toAbsolutePath()
+        .normalize();
+  }
+
+  /** Creates the directory of a log file, and returns the file. */
+  static Path prepareFile(Path log) throws FailedException {
+    try {
+      Files.createDirectories(log.resolveSibling(""));
+    } catch (IOException e) {
+      throw new FailedException(
+          "Cannot create the directory of " + log + "; choose another --log", e);
+    }
+    return log;
   }
 
   private static void removeHandlers() {

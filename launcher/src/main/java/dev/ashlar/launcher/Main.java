@@ -63,7 +63,12 @@ public final class Main {
     sections.add(new Program.Section("Monitoring", List.of(new ConsoleCommand())));
     sections.add(new Program.Section("Mounts", List.of(new MountCommand(), new UmountCommand())));
     sections.add(
-        new Program.Section("Block volumes", List.of(new VolumeCommand(), new NbdCommand())));
+        new Program.Section(
+            "Block volumes",
+            List.of(
+                new VolumeCommand(
+                    List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
+                new NbdCommand())));
     sections.add(
         new Program.Section(
             "Servers of a real cluster",

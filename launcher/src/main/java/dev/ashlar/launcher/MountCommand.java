@@ -2,7 +2,6 @@ package dev.ashlar.launcher;
 
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ExitCode;
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
@@ -14,10 +13,7 @@ import dev.ashlar.monitor.Monitor;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.security.Credentials;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -167,25 +163,15 @@ final class MountCommand implements CliCommand {
   }
 
   private static Path logFile(Invocation in, Path target) throws IOException, UsageException {
-    String home =
-        Objects.requireNonNullElse(in.terminal().variable("HOME"), System.getProperty("user.home"));
-    String name = "mount" + target.normalize().toString().replace('/', '-') + ".log";
     Path log =
-        Path.of(in.text("log", home + "/.local/state/ashlar/" + name)).toAbsolutePath().normalize();
+        Logs.chosenFile(in, "mount" + target.normalize().toString().replace('/', '-') + ".log");
     if (log.startsWith(target.normalize())) {
       throw new UsageException(
           "The log " + log + " would be inside the mount; choose another --log");
     }
-    try {
-      Files.createDirectories(log.resolveSibling(""));
-    } catch (IOException e) {
-      throw new FailedException(
-          "Cannot create the directory of " + log + "; choose another --log", e);
-    }
-    return log;
+    return Logs.prepareFile(log);
   }
 
-  /** Relays the output of the new process until it is ready or has failed. */
   private static int startInBackground(Invocation in, Path target)
       throws IOException, InterruptedException, UsageException {
     List<String> arguments =
@@ -199,23 +185,7 @@ final class MountCommand implements CliCommand {
             "--" + option.getLongOpt() + (option.hasArg() ? "=" + option.getValue() : ""));
       }
     }
-    ProcessBuilder builder =
-        new ProcessBuilder(JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments));
-    if (System.getProperty("java.class.path").startsWith("/")) {
-      builder.directory(Path.of("/").toFile()); // keeps no other mount busy
-    }
-    Process process = builder.redirectErrorStream(true).start();
-    try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
-      for (String line = output.readLine(); line != null; line = output.readLine()) {
-        if (line.startsWith(READY)) {
-          in.terminal().out().println(line);
-          return ExitCode.GOOD;
-        }
-        if (!line.startsWith("WARNING: Using incubator modules")) {
-          in.terminal().err().println(line);
-        }
-      }
-    }
-    return Math.max(ExitCode.FAILED, process.waitFor());
+    return BackgroundProcess.start(
+        JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments), READY, in.terminal());
   }
 }

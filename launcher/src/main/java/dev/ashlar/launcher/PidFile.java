@@ -23,14 +23,18 @@ record PidFile(Path file) {
 
   /** Names this process. */
   void claim() throws IOException {
+    claim(ProcessHandle.current().pid());
+  }
+
+  /** Names a process of this program. */
+  void claim(long pid) throws IOException {
     Path parent = file.toAbsolutePath().getParent();
     if (parent != null) {
       Files.createDirectories(parent);
     }
-    long self = ProcessHandle.current().pid();
-    Files.writeString(start(), started(self));
+    Files.writeString(start(), started(pid));
     Path fresh = file.resolveSibling("." + file.getFileName() + ".new");
-    Files.writeString(fresh, self + "\n");
+    Files.writeString(fresh, pid + "\n");
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
   }
 

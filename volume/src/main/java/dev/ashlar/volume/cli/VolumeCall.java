@@ -125,10 +125,12 @@ public final class VolumeCall implements AutoCloseable {
     return path;
   }
 
+  /** Disconnects from the cluster. {@link #volumes} connects again. */
   @Override
   public void close() throws IOException {
     if (connection != null) {
       connection.close();
+      connection = null;
     }
   }
 }

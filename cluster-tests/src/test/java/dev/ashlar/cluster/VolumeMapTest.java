@@ -1,0 +1,139 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Volumes as local block devices, on the loop driver. */
+@Tag("extended")
+class VolumeMapTest {
+  private static LocalCluster cluster;
+  private VolumeRig rig;
+
+  @BeforeAll
+  static void startCluster() throws IOException {
+    VolumeRig.require(
+        "root, FUSE, loop devices, e2fsprogs and jq",
+        "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq");
+    cluster = LocalCluster.start(1, 3, "rs-2-1");
+  }
+
+  @AfterAll
+  static void stopCluster() throws IOException {
+    if (cluster != null) {
+      cluster.close();
+    }
+  }
+
+  @BeforeEach
+  void createRig(@TempDir Path dir) throws IOException {
+    rig = VolumeShell.rig(cluster, dir);
+    rig.sh("mkdir mnt; head -c 4M /dev/urandom > data");
+  }
+
+  @AfterEach
+  void unmapAll() {
+    rig.sh(
+        """
+        umount -l mnt || true
+        for mapping in $(./ashlar volume mapped --json | jq -r '.[] | .device // .name'); do ./ashlar volume unmap --force $mapping; done
+        """);
+    rig.close();
+  }
+
+  private String map(String arguments) {
+    return rig.sh("./ashlar volume map --driver loop " + arguments).strip();
+  }
+
+  private String mapped(String field) {
+    return rig.sh("./ashlar volume mapped --json | jq -r '.[]." + field + "'").strip();
+  }
+
+  @Test
+  void aFileSystemOutlivesItsGateway() throws IOException {
+    rig.volume("create ext4 256m");
+    String device = map("ext4");
+    assertEquals(device, map("ext4"));
+    rig.sh("mkfs.ext4 -q " + device + "; mount -o errors=remount-ro " + device + " mnt");
+    rig.mustFail("./ashlar volume unmap ext4", "mounted on");
+    String gateway = mapped("gatewayPid");
+    VolumeRig.Job writer =
+        rig.background(
+            """
+            write() { seq $1 90000 > mnt/$1; sync mnt/$1; echo synced $1; }
+            i=1; until [ -e killed ]; do write $((i++)); done
+            write $i; echo $i > count
+            """);
+    writer.awaitOutput("synced 5");
+    rig.sh("kill -9 " + gateway + "; touch killed");
+    writer.mustSucceed();
+    assertEquals("active", mapped("state"));
+    String processes = mapped("pid") + " " + mapped("gatewayPid");
+    rig.sh("umount mnt; ./ashlar volume unmap " + device);
+    assertEquals("", mapped("name"));
+    rig.sh(
+        "for pid in "
+            + processes
+            + "; do if grep -qs Main /proc/$pid/cmdline; then exit 1; fi; done");
+    rig.volume("export ext4 ./copy");
+    rig.sh(
+        """
+        e2fsck -fn copy; mount -o loop,ro copy mnt
+        for i in $(seq $(cat count)); do seq $i 90000 | cmp - mnt/$i; done
+        """);
+  }
+
+  @Test
+  void sizeDiscardAndReadOnlyReachTheDevice() {
+    rig.volume("create odd 8389120");
+    String device = map("odd");
+    assertEquals("8389120", rig.sh("blockdev --getsize64 " + device).strip());
+    rig.sh("dd if=data of=" + device + " bs=1M conv=fsync");
+    rig.volume("snapshot odd@s");
+    rig.sh("blkdiscard -l 3M " + device + "; cmp -n 3M /dev/zero " + device);
+    assertEquals(1 << 20, rig.info("odd", "usedBytes"));
+    rig.mustFail("exec 5< " + device + "; ./ashlar volume unmap odd", "open in process");
+
+    String snapshot = map("odd@s");
+    String view = map("odd --read-only");
+    rig.sh("cmp -n 4M data " + snapshot + "; cmp " + device + " " + view);
+    for (String readOnly : List.of(snapshot, view)) {
+      assertEquals("1", rig.sh("blockdev --getro " + readOnly).strip());
+    }
+    rig.mustFail("./ashlar volume unmap odd", "more than once");
+  }
+
+  @Test
+  void aKilledMappingFailsLoudlyAndKeepsAcknowledgedWrites() {
+    rig.volume("create killed 8m");
+    String device = map("killed");
+    String processes = mapped("pid") + " " + mapped("gatewayPid");
+    rig.sh("dd if=data of=" + device + " bs=64k oflag=direct; kill -9 " + processes);
+    Await.until(
+        "the mapping is listed as stopped",
+        VolumeRig.LIMIT,
+        () -> mapped("state").equals("stopped"));
+    rig.mustFail("dd if=/dev/zero of=" + device + " bs=4k count=1 conv=fsync", "error");
+    rig.sh("cmp -n 4M data " + map("killed"));
+    rig.sh("kill -9 " + mapped("pid") + "; ./ashlar volume unmap killed; [ \"$(ls m)\" = lock ]");
+  }
+
+  @Test
+  void badInputLeavesNoMapping() {
+    rig.tryVolume("import - short", new byte[] {1}).mustSucceed();
+    rig.mustFail("./ashlar volume map missing", "does not exist");
+    rig.mustFail("./ashlar volume map short", "ashlar volume resize short 512");
+    rig.mustFail("./ashlar volume unmap short", "is not mapped");
+    assertEquals("", mapped("name"));
+  }
+}

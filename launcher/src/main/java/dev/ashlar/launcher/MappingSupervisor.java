@@ -1,0 +1,194 @@
+package dev.ashlar.launcher;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Program;
+import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.mount.block.LoopDriver;
+import dev.ashlar.mount.block.NbdDriver;
+import dev.ashlar.volume.nbd.NbdClient;
+import dev.ashlar.volume.nbd.OpenExport;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Connects a block device to a gateway, and replaces the gateway whenever the connection ends. The
+ * gateway answers a write only once it is durable, and the device repeats unanswered requests, so a
+ * restart loses nothing.
+ */
+@NullMarked
+final class MappingSupervisor {
+  private static final Logger LOG = LoggerFactory.getLogger(MappingSupervisor.class);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+
+  /** Reads the current identity of the volume from the cluster. */
+  @FunctionalInterface
+  interface IdentitySource {
+    long get() throws IOException;
+  }
+
+  @FunctionalInterface
+  private interface Wait {
+    void run() throws InterruptedException;
+  }
+
+  private final Mapping mapping;
+  private final MappingGateway gateway;
+  private final IdentitySource identity;
+  private final Duration patience;
+  private final NbdClient client;
+  private Wait end = () -> {};
+
+  /**
+   * @param patience how long I/O waits for a gateway
+   */
+  MappingSupervisor(
+      Mapping mapping, MappingGateway gateway, IdentitySource identity, Duration patience) {
+    this.mapping = mapping;
+    this.gateway = gateway;
+    this.identity = identity;
+    this.patience = patience;
+    client = new NbdClient(patience);
+  }
+
+  /** Creates the device, or reconnects the NBD device of a supervisor that died. Needs the lock. */
+  LocalDevice start(LocalDevice.Driver driver) throws IOException, InterruptedException {
+    OpenExport export = gateway.restart();
+    Optional<LocalDevice> existing = mapping.device();
+    if (existing.isPresent()) {
+      NbdDriver.reconnect(existing.get(), mapping.label(), export.socket());
+    } else if (driver == LocalDevice.Driver.NBD) {
+      var _ =
+          NbdDriver.connect(
+              mapping.label(), export.socket(), export.size(), export.flags(), patience);
+    }
+    Thread thread =
+        Thread.ofPlatform()
+            .daemon()
+            .name("mapping-supervisor")
+            .start(() -> supervise(driver, export));
+    if (driver == LocalDevice.Driver.LOOP) {
+      LoopDriver loop =
+          LoopDriver.attach(
+              mapping.label(),
+              new GatewayDisk(client),
+              export.size(),
+              export.isReadOnly(),
+              mapping.mountPoint());
+      end = loop::awaitDetach;
+    } else {
+      end = thread::join;
+    }
+    return mapping
+        .device()
+        .orElseThrow(
+            () -> new FailedException("The new device is not listed in /sys/block; mount /sys"));
+  }
+
+  /** Waits until the device has been detached. */
+  void awaitDetach() throws InterruptedException {
+    end.run();
+  }
+
+  private void supervise(LocalDevice.Driver driver, OpenExport first) {
+    try {
+      for (Optional<OpenExport> export = Optional.of(first);
+          export.isPresent();
+          export = reconnect()) {
+        try (var socket = export.get().socket()) {
+          switch (driver) {
+            case NBD -> NbdDriver.awaitHangUp(socket);
+            case LOOP -> client.serve(export.get());
+          }
+        } catch (IOException e) {
+          LOG.debug("The connection to the gateway ended: {}", e.getMessage());
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Tries until it succeeds or the device is gone. */
+  private Optional<OpenExport> reconnect() throws InterruptedException {
+    while (true) {
+      try {
+        if (mapping.device().isEmpty()) {
+          return Optional.empty();
+        }
+        requireSameVolume(mapping, identity.get()); // waits for the cluster without the lock
+        try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
+          Optional<LocalDevice> device = mapping.device();
+          return device.isEmpty() ? Optional.empty() : Optional.of(reconnect(device.get()));
+        }
+      } catch (IOException e) {
+        LOG.warn("Cannot reconnect {}, will retry: {}", mapping.volume(), Program.explain(e));
+        Thread.sleep(RETRY_DELAY);
+      }
+    }
+  }
+
+  private OpenExport reconnect(LocalDevice device) throws IOException, InterruptedException {
+    LOG.warn("{} lost its gateway; starting another", device.path());
+    OpenExport export = gateway.restart();
+    if (device.driver() == LocalDevice.Driver.NBD) {
+      try {
+        NbdDriver.reconnect(device, mapping.label(), export.socket());
+      } catch (IOException e) {
+        export.socket().close();
+        throw e;
+      }
+    }
+    LOG.info("{} is connected again", device.path());
+    return export;
+  }
+
+  /** A device must not continue on other content: the kernel has cached the old one. */
+  static void requireSameVolume(Mapping mapping, long identity) throws FailedException {
+    if (identity != mapping.identity()) {
+      throw new FailedException(
+          mapping.volume()
+              + " was rolled back or replaced after it was mapped; unmount its device and run 'ashlar volume unmap "
+              + mapping.volume()
+              + "'");
+    }
+  }
+
+  /** Removes the mapping unless its device is in use. The process ends after this call. */
+  void stop() throws IOException, InterruptedException {
+    try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
+      Optional<String> usage = mapping.device().flatMap(LocalDevice::usage);
+      if (usage.isPresent()) {
+        LOG.warn("Stopping although the device of {} is {}", mapping.volume(), usage.get());
+      } else if (mapping.supervisor().process().equals(Optional.of(ProcessHandle.current()))) {
+        mapping.remove(true);
+      }
+    }
+  }
+
+  private record GatewayDisk(NbdClient client) implements LoopDriver.Disk {
+    @Override
+    public void read(long offset, ByteBuffer target) throws IOException {
+      client.read(offset, target);
+    }
+
+    @Override
+    public void write(long offset, ByteBuffer source) throws IOException {
+      client.write(offset, source);
+    }
+
+    @Override
+    public void discard(long offset, long length) throws IOException {
+      client.trim(offset, length);
+    }
+
+    @Override
+    public void flush() throws IOException {
+      client.flush();
+    }
+  }
+}

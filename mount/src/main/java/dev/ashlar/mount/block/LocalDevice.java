@@ -1,0 +1,128 @@
+package dev.ashlar.mount.block;
+
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.mount.linux.Libc;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * A block device of this machine. The kernel keeps the label that it was created with, so no record
+ * of device names can become stale.
+ */
+public record LocalDevice(Driver driver, int index) {
+  public static final int SECTOR_BYTES = 512;
+
+  private static final Path SYS_BLOCK = Path.of("/sys/block");
+
+  /** The kernel driver, and the sysfs attribute that contains a device's label. */
+  public enum Driver {
+    NBD("backend"),
+    LOOP("loop/backing_file");
+
+    private final String labelAttribute;
+
+    Driver(String labelAttribute) {
+      this.labelAttribute = labelAttribute;
+    }
+
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  public static Optional<LocalDevice> find(String label) {
+    for (String name : entries(SYS_BLOCK)) {
+      for (Driver driver : Driver.values()) {
+        if (name.matches(driver + "\\d+")
+            && read(SYS_BLOCK.resolve(name, driver.labelAttribute)).contains(label)) {
+          return Optional.of(
+              new LocalDevice(
+                  driver, Integer.parseInt(name.substring(driver.toString().length()))));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  public Path path() {
+    return Path.of("/dev/" + driver + index);
+  }
+
+  /** Says how the device or one of its partitions is in use, as the end of a sentence. */
+  public Optional<String> usage() {
+    Pattern node = Pattern.compile(path() + "(p\\d+)?");
+    for (String line : read(Path.of("/proc/self/mounts")).lines().toList()) {
+      String[] fields = line.split(" ", -1);
+      if (node.matcher(fields[0]).matches()) {
+        return Optional.of("mounted on " + fields[1]);
+      }
+    }
+    for (String name : entries(SYS_BLOCK)) {
+      if (node.matcher(read(SYS_BLOCK.resolve(name, Driver.LOOP.labelAttribute))).matches()) {
+        return Optional.of("the backing file of /dev/" + name);
+      }
+    }
+    for (String pid : entries(Path.of("/proc"))) {
+      Path descriptors = Path.of("/proc", pid, "fd");
+      if (Character.isDigit(pid.charAt(0))
+          && entries(descriptors).stream()
+              .anyMatch(fd -> node.matcher(linkTarget(descriptors.resolve(fd))).matches())) {
+        return Optional.of(
+            "open in process " + pid + " (" + read(Path.of("/proc", pid, "comm")) + ")");
+      }
+    }
+    try {
+      Libc.close(Libc.open(path(), Libc.O_EXCL, 0));
+    } catch (Errno e) {
+      if (e.number() == Errno.EBUSY) {
+        return Optional.of("in use by LVM, RAID, swap or a mount in another namespace");
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Releases the device, whether or not it is in use. */
+  public void detach() throws IOException {
+    try {
+      switch (driver) {
+        case NBD -> NbdDriver.disconnect(this);
+        case LOOP -> LoopDriver.detach(this);
+      }
+    } catch (Errno e) {
+      if (e.number() != Errno.ENXIO) {
+        throw new IOException("Cannot detach " + path() + ": " + e.getMessage(), e);
+      }
+    }
+  }
+
+  // Entries of /proc and /sys vanish at any time. One that cannot be read counts as empty.
+
+  private static List<String> entries(Path directory) {
+    String[] names = new File(directory.toString()).list();
+    return names == null ? List.of() : List.of(names);
+  }
+
+  private static String read(Path file) {
+    try {
+      return new String(Files.readAllBytes(file), StandardCharsets.UTF_8).strip();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  private static String linkTarget(Path link) {
+    try {
+      return Files.readSymbolicLink(link).toString();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}

@@ -1,0 +1,127 @@
+package dev.ashlar.mount.block;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import dev.ashlar.mount.fuse.FuseDevice;
+import dev.ashlar.mount.linux.DeviceCalls;
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.mount.linux.Libc;
+import dev.ashlar.mount.linux.MountOptions;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.EnumSet;
+
+/**
+ * A loop device over a FUSE file that this process serves (linux/loop.h). The file system is
+ * unmounted at once, so only the device can reach it, and it ends with the device.
+ */
+public final class LoopDriver {
+  private static final long LOOP_CLR_FD = 0x4C01;
+  private static final long LOOP_CONFIGURE = 0x4C0A;
+  private static final long LOOP_CTL_GET_FREE = 0x4C82;
+  private static final int CONFIG_BYTES = 304;
+  private static final int CONFIG_BLOCK_SIZE = 4;
+  private static final int CONFIG_FLAGS = 60;
+  private static final int LO_FLAGS_READ_ONLY = 1;
+  private static final int LO_FLAGS_PARTSCAN = 8;
+  private static final int LO_FLAGS_DIRECT_IO = 16;
+  private static final int MAX_ATTEMPTS = 100;
+
+  /** The content of a device. Thread-safe. */
+  public interface Disk {
+    void read(long offset, ByteBuffer target) throws IOException;
+
+    void write(long offset, ByteBuffer source) throws IOException;
+
+    /** Makes a range read as zeros. */
+    void discard(long offset, long length) throws IOException;
+
+    void flush() throws IOException;
+  }
+
+  private final FuseDevice fuse;
+
+  private LoopDriver(FuseDevice fuse) {
+    this.fuse = fuse;
+  }
+
+  /**
+   * Creates a device, which {@link LocalDevice#find} finds by its label.
+   *
+   * @param mountPoint an empty directory, needed only during this call
+   */
+  public static LoopDriver attach(
+      String label, Disk disk, long size, boolean readOnly, Path mountPoint) throws IOException {
+    FuseDevice fuse =
+        FuseDevice.mount(
+            mountPoint,
+            new MountOptions(
+                label,
+                "ashlar-volume",
+                false,
+                EnumSet.of(MountOptions.Flag.NOSUID, MountOptions.Flag.NODEV)));
+    try {
+      fuse.serve(new DiskFile(label, disk, size).fileSystem());
+      int file = Libc.open(mountPoint.resolve(label), readOnly ? 0 : Libc.O_RDWR, 0);
+      try {
+        configureFreeDevice(file, readOnly);
+      } finally {
+        Libc.close(file);
+      }
+      Libc.unmount(mountPoint, Libc.MNT_DETACH);
+      return new LoopDriver(fuse);
+    } catch (Errno e) {
+      fuse.close();
+      throw new IOException(
+          "Cannot set up a loop device ("
+              + e.getMessage()
+              + "). This needs Linux 5.8 and, in a container, the host's /dev",
+          e);
+    }
+  }
+
+  /** Waits until the device has been detached. */
+  public void awaitDetach() throws InterruptedException {
+    fuse.awaitUnmount();
+  }
+
+  private static void configureFreeDevice(int file, boolean readOnly) {
+    MemorySegment config = Arena.ofAuto().allocate(CONFIG_BYTES, Long.BYTES);
+    config.set(JAVA_INT, 0, file);
+    config.set(JAVA_INT, CONFIG_BLOCK_SIZE, LocalDevice.SECTOR_BYTES);
+    config.set(
+        JAVA_INT,
+        CONFIG_FLAGS,
+        LO_FLAGS_PARTSCAN | LO_FLAGS_DIRECT_IO | (readOnly ? LO_FLAGS_READ_ONLY : 0));
+    for (int attempt = 1; ; attempt++) {
+      int index = ioctl(Path.of("/dev/loop-control"), LOOP_CTL_GET_FREE, MemorySegment.NULL);
+      try {
+        var _ =
+            ioctl(new LocalDevice(LocalDevice.Driver.LOOP, index).path(), LOOP_CONFIGURE, config);
+        return;
+      } catch (Errno e) {
+        if (e.number() != Errno.EBUSY
+            || attempt == MAX_ATTEMPTS) { // EBUSY: another process was faster
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** If the device is open, the kernel detaches it at its last close. */
+  static void detach(LocalDevice device) {
+    var _ = ioctl(device.path(), LOOP_CLR_FD, MemorySegment.NULL);
+  }
+
+  private static int ioctl(Path device, long request, MemorySegment argument) {
+    int fd = Libc.open(device, request == LOOP_CLR_FD ? 0 : Libc.O_RDWR, 0);
+    try {
+      return DeviceCalls.ioctl(fd, request, argument);
+    } finally {
+      Libc.close(fd);
+    }
+  }
+}

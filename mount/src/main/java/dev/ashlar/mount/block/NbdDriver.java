@@ -1,0 +1,127 @@
+package dev.ashlar.mount.block;
+
+import dev.ashlar.mount.linux.DeviceCalls;
+import dev.ashlar.mount.linux.Errno;
+import java.io.IOException;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Scanner;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The kernel's NBD client, configured through netlink (linux/nbd-netlink.h). It takes over sockets
+ * that have finished the handshake. When a socket dies, the device waits for another one and sends
+ * the unanswered requests again.
+ */
+public final class NbdDriver {
+  /** The kernel repeats a request only after this time, and then gives up on its socket. */
+  private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final Duration MODPROBE_TIMEOUT = Duration.ofSeconds(30);
+  private static final String FAMILY = "nbd";
+
+  private static final int CMD_CONNECT = 1;
+  private static final int CMD_DISCONNECT = 2;
+  private static final int CMD_RECONFIGURE = 3;
+  private static final int ATTR_INDEX = 1;
+  private static final int ATTR_SIZE_BYTES = 2;
+  private static final int ATTR_BLOCK_SIZE_BYTES = 3;
+  private static final int ATTR_TIMEOUT = 4;
+  private static final int ATTR_SERVER_FLAGS = 5;
+  private static final int ATTR_SOCKETS = 7;
+  private static final int ATTR_DEAD_CONN_TIMEOUT = 8;
+  private static final int ATTR_BACKEND_IDENTIFIER = 10;
+  private static final int SOCK_ITEM = 1;
+  private static final int SOCK_FD = 1;
+
+  private NbdDriver() {}
+
+  /** Loads the driver if necessary. Devices have had backend identifiers since Linux 5.14. */
+  public static boolean isAvailable() throws InterruptedException {
+    Scanner version = new Scanner(System.getProperty("os.version")).useDelimiter("\\D+");
+    if (version.nextInt() * 1000 + version.nextInt() < 5014) {
+      return false;
+    }
+    try {
+      if (!Files.exists(Path.of("/sys/module", FAMILY))) {
+        var _ =
+            new ProcessBuilder("modprobe", "-q", FAMILY)
+                .start()
+                .waitFor(MODPROBE_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+      }
+      var _ = Netlink.family(FAMILY); // absent in other network namespaces
+      return true;
+    } catch (IOException | Errno e) {
+      return false;
+    }
+  }
+
+  /**
+   * Creates a device.
+   *
+   * @param flags the export's transmission flags
+   * @param patience how long I/O waits for a new socket before it fails
+   */
+  public static LocalDevice connect(
+      String label, SocketChannel socket, long size, int flags, Duration patience)
+      throws IOException {
+    try {
+      int index =
+          withSocket(CMD_CONNECT, label, socket)
+              .putLong(ATTR_SIZE_BYTES, size)
+              .putLong(ATTR_BLOCK_SIZE_BYTES, LocalDevice.SECTOR_BYTES)
+              .putLong(ATTR_SERVER_FLAGS, flags)
+              .putLong(ATTR_TIMEOUT, REQUEST_TIMEOUT.toSeconds())
+              .putLong(ATTR_DEAD_CONN_TIMEOUT, patience.toSeconds())
+              .query(ATTR_INDEX)
+              .getInt();
+      return new LocalDevice(LocalDevice.Driver.NBD, index);
+    } catch (Errno e) {
+      throw new IOException(
+          "The NBD driver refused a new device ("
+              + e.getMessage()
+              + "); see dmesg, or add --driver loop",
+          e);
+    }
+  }
+
+  /** Replaces the dead socket of a device. The kernel checks the label. */
+  public static void reconnect(LocalDevice device, String label, SocketChannel socket)
+      throws IOException {
+    try {
+      withSocket(CMD_RECONFIGURE, label, socket).putInt(ATTR_INDEX, device.index()).send();
+    } catch (Errno e) {
+      throw new IOException(
+          "Cannot reconnect " + device.path() + " (" + e.getMessage() + "); see dmesg", e);
+    }
+  }
+
+  /** Waits until the server or the kernel has given up a socket. */
+  public static void awaitHangUp(SocketChannel socket) throws IOException {
+    DeviceCalls.awaitHangUp(descriptor(socket));
+  }
+
+  static void disconnect(LocalDevice device) {
+    new Netlink(Netlink.family(FAMILY), CMD_DISCONNECT).putInt(ATTR_INDEX, device.index()).send();
+  }
+
+  private static Netlink withSocket(int command, String label, SocketChannel socket)
+      throws IOException {
+    return new Netlink(Netlink.family(FAMILY), command)
+        .put(ATTR_BACKEND_IDENTIFIER, label)
+        .nest(ATTR_SOCKETS, 12)
+        .nest(SOCK_ITEM, 8)
+        .putInt(SOCK_FD, descriptor(socket));
+  }
+
+  /** Every JVM of this program opens sun.nio.ch. */
+  private static int descriptor(SocketChannel socket) throws IOException {
+    try {
+      return (int) Class.forName("sun.nio.ch.SelChImpl").getMethod("getFDVal").invoke(socket);
+    } catch (ReflectiveOperationException e) {
+      throw new IOException("This JDK hides the descriptors of sockets; add --driver loop", e);
+    }
+  }
+}
