@@ -76,7 +76,7 @@ class VolumeFaultsTest {
     VolumeRig.Job taken = rig.background("exec qemu-io -t writeback -f raw $(uri a taken)");
     VolumeRig.Job kept = rig.background("exec qemu-io -t writeback -f raw $(uri a kept)");
     taken.type("write -f -P 1 0 8192", "wrote 8192");
-    kept.type("length", "16 MiB");
+    kept.type("write -P 5 0 256", "wrote 256");
     taken.type("write -P 2 0 512", "wrote 512");
     kept.type("write -P 5 0 512", "wrote 512");
     paused.signal("STOP");

@@ -28,11 +28,6 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
   record Writing(LeasedLog log, Maintenance maintenance) {}
 
   @FunctionalInterface
-  private interface Query<T> {
-    T run() throws AshlarException;
-  }
-
-  @FunctionalInterface
   private interface Action {
     void run() throws AshlarException;
   }
@@ -49,6 +44,11 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
   /** Whether another process has taken over. Every operation then fails with LEASE_LOST. */
   public boolean isFenced() {
     return writing != null && writing.log.isFenced();
+  }
+
+  /** Whether this writer was fenced by nothing but the background cleaner. */
+  boolean wasOnlyCleaned() {
+    return writing != null && writing.log.wasOnlyCleaned();
   }
 
   @Override
@@ -108,28 +108,25 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
         });
   }
 
-  private <T> T retryQuery(Query<T> query) throws AshlarException {
-    Deadline deadline = new Deadline(world, ioTimeout);
-    while (true) {
-      try {
-        checkLease();
-        return query.run();
-      } catch (AshlarException e) {
-        boolean temporary =
-            switch (e.code()) {
-              case RETRY, TIMEOUT, UNAVAILABLE, NOT_LEADER, DATA_AWAY, SESSION_EXPIRED -> true;
-              default -> false;
-            };
-        if (!temporary || !deadline.pause()) {
-          throw e;
-        }
-      }
-    }
+  private <T> T retryQuery(Retry.Attempt<T> query) throws AshlarException {
+    return new Retry(world, ioTimeout)
+        .call(() -> {
+          checkLease();
+          return query.run();
+        });
   }
 
   private void checkLease() throws AshlarException {
     if (writing != null) {
       writing.log.checkLease();
+    }
+  }
+
+  /** Detaches without flushing. */
+  void abandon() {
+    release.run();
+    if (writing != null) {
+      writing.maintenance.stop();
     }
   }
 

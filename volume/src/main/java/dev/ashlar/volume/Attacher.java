@@ -7,6 +7,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.LongSupplier;
@@ -24,12 +25,18 @@ final class Attacher {
   private final World world;
   private final String process;
   private final Duration ioTimeout;
+  private final GatewayPlace place;
 
   /**
    * @param process describes this process to others while it writes a volume
    * @param ioTimeout how long I/O waits for unavailable servers before it fails
    */
   Attacher(Catalog catalog, String process, Duration ioTimeout) {
+    this(catalog, process, ioTimeout, GatewayPlace.NONE);
+  }
+
+  private Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayPlace place) {
+    this.place = place;
     this.catalog = catalog;
     this.process = process;
     this.ioTimeout = ioTimeout;
@@ -37,12 +44,51 @@ final class Attacher {
     world = catalog.world;
   }
 
-  /** Takes the lease of a volume, or fails with LEASE_LOST and the holder's name after a wait. */
+  /** For a gateway, which takes the leases of its dead predecessor without waiting for them. */
+  Attacher at(GatewayPlace listening) {
+    return new Attacher(catalog, process, ioTimeout, listening);
+  }
+
+  Catalog catalog() {
+    return catalog;
+  }
+
+  Retry retry() {
+    return new Retry(world, ioTimeout);
+  }
+
+  ClientRegistration register(long inode, boolean writable) throws AshlarException {
+    return new ClientRegistration(catalog, inode, writable, place, process);
+  }
+
+  /**
+   * Takes the lease of a volume that nobody uses, as removing or replacing it requires. A client
+   * that may write uses it even before its first write. Fails with LEASE_LOST and the user's name
+   * after a wait.
+   */
   LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {
+    ClientRegistry registry = new ClientRegistry(catalog);
+    return await(
+        name,
+        wait,
+        () -> {
+          long inode = catalog.get(name).inode();
+          return registry.writableClient(inode).isPresent() ? Optional.empty() : tryLease(name);
+        });
+  }
+
+  /** Takes the lease of a volume to write it, whoever reads it. Waits out a dead writer. */
+  LeasedLog takeOver(VolumeName name) throws AshlarException {
+    return await(name, TAKEOVER_WAIT, () -> tryLease(name));
+  }
+
+  private LeasedLog await(
+      VolumeName name, Duration wait, Retry.Attempt<Optional<LeasedLog>> attempt)
+      throws AshlarException {
     Volumes.requireKind(name, false);
     Deadline deadline = new Deadline(world, wait);
     do {
-      Optional<LeasedLog> log = tryLease(name);
+      Optional<LeasedLog> log = attempt.run();
       if (log.isPresent()) {
         return log.get();
       }
@@ -53,32 +99,100 @@ final class Attacher {
   /** Takes the lease of a volume unless another writer holds it. */
   Optional<LeasedLog> tryLease(VolumeName name) throws AshlarException {
     long inode = catalog.get(name).inode();
+    try {
+      return tryLease(name, inode);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return Optional.empty(); // a rollback was faster
+    }
+  }
+
+  /** The same for one log, which fails with NOT_FOUND once it has been removed or replaced. */
+  Optional<LeasedLog> tryLease(VolumeName name, long inode) throws AshlarException {
     if (fs.leaseHolder(inode).isPresent()) {
-      return Optional.empty();
+      WriterToken holder = LeasedLog.storedToken(catalog, inode);
+      boolean yields =
+          place.isDeadPredecessor(holder)
+              || (holder.isCleaner() && !process.equals(WriterToken.CLEANER));
+      if (!yields || !tryBreak(inode, holder)) {
+        return Optional.empty();
+      }
     }
     try {
       return Optional.of(leaseNew(name, inode));
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.LEASE_LOST && e.code() != ErrorCode.NOT_FOUND) {
+      if (e.code() != ErrorCode.LEASE_LOST) {
         throw e;
       }
-      return Optional.empty(); // another writer, or a rollback, was faster
+      return Optional.empty(); // another writer was faster
     }
+  }
+
+  /** Returns false if the token has changed, or if the cluster is too old to break leases. */
+  private boolean tryBreak(long inode, WriterToken holder) throws AshlarException {
+    try {
+      fs.breakLease(inode, Catalog.WRITER, holder.toString().getBytes(StandardCharsets.UTF_8));
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** Fences the writer of a volume, alive or not, and disconnects the clients that may write. */
+  void detachByForce(VolumeName name) throws AshlarException {
+    Volumes.requireKind(name, false);
+    long inode = catalog.get(name).inode();
+    WriterToken marker = WriterToken.detached(catalog.newToken());
+    catalog.setAttribute(inode, Catalog.WRITER, marker.toString());
+    new ClientRegistry(catalog).detachAll(inode);
+    // Until then, the old writer may serve reads that a successor's writes would make stale.
+    Deadline trusted = new Deadline(world, LeasedLog.TOKEN_TRUST);
+    Deadline deadline = new Deadline(world, TAKEOVER_WAIT);
+    while (fs.leaseHolder(inode).isPresent()
+        && LeasedLog.storedToken(catalog, inode).equals(marker)) {
+      if (trusted.expired() && tryBreak(inode, marker)) {
+        return;
+      }
+      if (!deadline.pause()) {
+        throw new AshlarException(
+            ErrorCode.UNSUPPORTED_VERSION,
+            "The writer of volume "
+                + name
+                + " keeps its lease, and breaking one needs feature level 4; stop that process, or run 'ashlar upgrade'");
+      }
+    }
+  }
+
+  /** Whether no process has written a log since it was detached by force. */
+  boolean isDetached(long inode) throws AshlarException {
+    return LeasedLog.storedToken(catalog, inode).isDetached();
   }
 
   /** Takes the lease of a log that has not been published under {@code name} yet. */
   LeasedLog leaseNew(VolumeName name, long inode) throws AshlarException {
-    return LeasedLog.acquire(catalog, name, inode, process);
+    return LeasedLog.acquire(catalog, name, inode, process, place);
   }
 
-  /** The error for a volume whose lease another process holds. */
+  /** The error for a volume that another process uses. */
   AshlarException attached(VolumeName name) throws AshlarException {
+    long inode = catalog.get(name).inode();
+    Optional<String> user = catalog.writer(inode);
+    if (user.isEmpty()) {
+      user = new ClientRegistry(catalog).writableClient(inode).map(VolumeInfo.Client::gateway);
+    }
     return new AshlarException(
         ErrorCode.LEASE_LOST,
         name.title()
             + " is attached by "
-            + catalog.writer(catalog.get(name).inode()).orElse("another process")
-            + "; disconnect its clients first. If that process has died, try again in 15 seconds");
+            + user.orElse("another process")
+            + "; disconnect its clients first, or run 'ashlar volume detach --force "
+            + name
+            + "'");
   }
 
   /**

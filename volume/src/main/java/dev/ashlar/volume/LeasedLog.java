@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -22,14 +23,19 @@ import org.slf4j.LoggerFactory;
  * <p>Every writer stores a random token on the file. If the lease expires during a pause or a
  * partition and the token is still there, nobody else has attached: the lease is taken again and
  * the failed call reports RETRY. Otherwise this writer is fenced for good.
+ *
+ * <p>A lease can also be broken before it expires. {@link #checkLease} therefore trusts the token
+ * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it.
  */
 final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
 
+  static final Duration TOKEN_TRUST = Duration.ofSeconds(2);
+
   private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final VolumeName name;
-  private final String token;
+  private final WriterToken token;
   private final ReentrantLock renewal = new ReentrantLock();
 
   /** Makes testing the size of a handle and appending to it one step. */
@@ -45,6 +51,8 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private volatile boolean reserveAllowed;
   private boolean reserveWasUsed;
   private volatile boolean fenced;
+  private volatile boolean onlyCleaned;
+  private volatile long tokenSeenNs;
 
   /** The handle that received the changes since the last sync; they are lost with its lease. */
   private @Nullable FileHandle changed;
@@ -54,30 +62,42 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     void run(FileHandle handle) throws AshlarException;
   }
 
-  private LeasedLog(Catalog catalog, VolumeName name, FileHandle handle, String writer) {
+  private LeasedLog(Catalog catalog, VolumeName name, FileHandle handle, WriterToken token) {
     this.catalog = catalog;
     this.name = name;
     this.handle = handle;
     fs = catalog.fs;
-    token = catalog.newToken() + " " + writer;
+    this.token = token;
+    tokenSeenNs = catalog.world.nanoTime();
     committedSize = handle.size();
     writtenSize = committedSize;
     syncSize = committedSize;
   }
 
   /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
-  static LeasedLog acquire(Catalog catalog, VolumeName name, long inode, String writer)
+  static LeasedLog acquire(
+      Catalog catalog, VolumeName name, long inode, String writer, GatewayPlace place)
       throws AshlarException {
     FileHandle handle = catalog.fs.open(inode, OpenMode.WRITE);
     try {
-      LeasedLog log = new LeasedLog(catalog, name, handle, writer);
-      catalog.setAttribute(inode, Catalog.WRITER, log.token);
+      String detail =
+          writer.equals(WriterToken.CLEANER)
+              ? storedToken(catalog, inode).lastWriter()
+              : place.detail();
+      LeasedLog log =
+          new LeasedLog(catalog, name, handle, new WriterToken(catalog.newToken(), detail, writer));
+      catalog.setAttribute(inode, Catalog.WRITER, log.token.toString());
       catalog.fs.checkLease(handle);
       return log;
     } catch (AshlarException | RuntimeException e) {
       catalog.fs.abort(handle);
       throw e;
     }
+  }
+
+  /** The token of the latest writer of a log; an empty one if there was none. */
+  static WriterToken storedToken(Catalog catalog, long inode) throws AshlarException {
+    return WriterToken.parse(catalog.attribute(inode, Catalog.WRITER).orElse(""));
   }
 
   long inode() {
@@ -88,8 +108,16 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     return fenced;
   }
 
-  /** Fails unless this is still the only writer. Free while the lease was renewed recently. */
+  /** Whether this writer was fenced by nothing but the background cleaner. */
+  boolean wasOnlyCleaned() {
+    return onlyCleaned;
+  }
+
+  /** Fails unless this is still the only writer. Free if that was confirmed recently. */
   void checkLease() throws AshlarException {
+    if (!fenced && catalog.world.nanoTime() - tokenSeenNs > TOKEN_TRUST.toNanos() && !ownsToken()) {
+      fenced = true;
+    }
     call(handle, fs::checkLease);
   }
 
@@ -220,7 +248,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
       if (fenced || !expired.equals(handle)) {
         return;
       }
-      if (!ownsToken()) {
+      if (token.isCleaner() || !ownsToken()) {
         fenced = true;
         return;
       }
@@ -247,7 +275,14 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   }
 
   private boolean ownsToken() throws AshlarException {
-    return catalog.attribute(inode(), Catalog.WRITER).filter(token::equals).isPresent();
+    long askedNs = catalog.world.nanoTime();
+    WriterToken stored = storedToken(catalog, inode());
+    if (stored.equals(token)) {
+      tokenSeenNs = askedNs;
+      return true;
+    }
+    onlyCleaned = stored.lastWriter().equals(token.id());
+    return false;
   }
 
   private void requireNotFenced() throws AshlarException {

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param modified ISO 8601 time of the last commit; for a snapshot, of its creation
  * @param origin the snapshot that this volume was cloned from
  * @param servedBy the process that has it attached for writing
+ * @param clients the connections to all gateways
  */
 public record VolumeInfo(
     String name,
@@ -21,7 +22,41 @@ public record VolumeInfo(
     String modified,
     @Nullable String origin,
     @Nullable String servedBy,
-    List<Snapshot> snapshots) {
+    List<Snapshot> snapshots,
+    List<Client> clients) {
+  /** Without clients. */
+  public VolumeInfo(
+      String name,
+      long sizeBytes,
+      long usedBytes,
+      long storedBytes,
+      String policy,
+      String modified,
+      @Nullable String origin,
+      @Nullable String servedBy,
+      List<Snapshot> snapshots) {
+    this(
+        name,
+        sizeBytes,
+        usedBytes,
+        storedBytes,
+        policy,
+        modified,
+        origin,
+        servedBy,
+        snapshots,
+        List.of());
+  }
+
+  /**
+   * A connection to a gateway. A gateway with read-only credentials cannot store details, so it is
+   * listed once, without an address or a time.
+   *
+   * @param connected ISO 8601
+   */
+  public record Client(
+      @Nullable String address, String gateway, boolean readOnly, @Nullable String connected) {}
+
   /**
    * @param name without the name of the volume
    * @param created ISO 8601

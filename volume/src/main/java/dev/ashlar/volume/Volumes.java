@@ -97,7 +97,8 @@ public final class Volumes {
           modified(file),
           catalog.attribute(inode, Catalog.ORIGIN).orElse(null),
           catalog.writer(inode).orElse(null),
-          snapshots);
+          snapshots,
+          new ClientRegistry(catalog).clients(inode));
     }
   }
 
@@ -133,7 +134,19 @@ public final class Volumes {
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
-    return attacher.serve(name, attacher.lease(name, Attacher.TAKEOVER_WAIT), memoryBytes, false);
+    return attacher.serve(name, attacher.takeOver(name), memoryBytes, false);
+  }
+
+  /**
+   * Fences the writer of a volume, alive or not, and disconnects the clients that may write. Writes
+   * that were not durable are lost.
+   */
+  public void detachByForce(VolumeName name) throws AshlarException {
+    attacher.detachByForce(name);
+  }
+
+  Attacher attacher() {
+    return attacher;
   }
 
   /** Attaches a snapshot, or a volume as of its last commit. Later writes are not visible. */

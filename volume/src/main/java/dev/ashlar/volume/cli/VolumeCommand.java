@@ -27,7 +27,7 @@ public final class VolumeCommand implements CliCommand {
               "list", "list the volumes", List.of(VolumeCall.JSON), call -> report(call).list()),
           VolumeAction.of(
               "info NAME[@SNAP]",
-              "show size, space used, snapshots and gateway",
+              "show size, space used, snapshots, writer and clients",
               call -> report(call).info(call.name(0)),
               VolumeCall.JSON),
           VolumeAction.of(
@@ -55,6 +55,11 @@ public final class VolumeCommand implements CliCommand {
               "rename NAME NEW",
               "rename a detached volume and its snapshots",
               call -> call.volumes().rename(call.volume(0), call.volume(1))),
+          VolumeAction.of(
+              "detach NAME",
+              "with --force: take a volume from its writer and its clients",
+              VolumeCommand::detach,
+              VolumeAction.flag("force", "required, because the clients lose their disk")),
           ImageImport.ACTION,
           ImageExport.ACTION);
 
@@ -69,6 +74,14 @@ public final class VolumeCommand implements CliCommand {
    */
   public VolumeCommand(List<VolumeAction> more) {
     actions = Stream.concat(ACTIONS.stream(), more.stream()).toList();
+  }
+
+  private static void detach(VolumeCall call) throws UsageException, IOException {
+    if (!call.has("force")) {
+      throw new UsageException(
+          "A volume is detached when its clients disconnect; to take it from them, add --force");
+    }
+    call.volumes().detachByForce(call.volume(0));
   }
 
   private static VolumeReport report(VolumeCall call) throws UsageException, IOException {

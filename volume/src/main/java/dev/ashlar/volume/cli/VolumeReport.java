@@ -69,6 +69,8 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
     line("Policy:", info.policy());
     line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
+    line("Clients:", Integer.toString(info.clients().size()));
+    info.clients().forEach(client -> line("", terminal.printable(describe(client))));
     if (!name.isSnapshot()) {
       line("Origin:", orDash(info.origin()));
       line("Served by:", orDash(info.servedBy()));
@@ -79,6 +81,17 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
                   "",
                   snapshot.created() + "  " + name + "@" + terminal.printable(snapshot.name())));
     }
+  }
+
+  private static String describe(VolumeInfo.Client client) {
+    return client.address() == null
+        ? "clients of " + client.gateway()
+        : "%s  %s%s through %s"
+            .formatted(
+                client.connected(),
+                client.address(),
+                client.readOnly() ? ", read-only," : "",
+                client.gateway());
   }
 
   private void line(String label, String value) {

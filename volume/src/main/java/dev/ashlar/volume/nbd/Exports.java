@@ -3,6 +3,7 @@ package dev.ashlar.volume.nbd;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
+import java.net.SocketAddress;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -15,11 +16,19 @@ public interface Exports {
    * One connection's use of a device. It runs {@code release} exactly once.
    *
    * @param revoked completes when the connection must close without answering further requests
+   * @param beforeChange runs before each request that changes the device
    */
-  record Use(BlockDevice device, Runnable release, CompletableFuture<?> revoked) {
+  record Use(
+      BlockDevice device, Runnable release, CompletableFuture<?> revoked, Check beforeChange) {
     public Use(BlockDevice device, Runnable release) {
-      this(device, release, new CompletableFuture<>());
+      this(device, release, new CompletableFuture<>(), () -> {});
     }
+  }
+
+  /** Admits a request, or fails it. */
+  @FunctionalInterface
+  interface Check {
+    void run() throws AshlarException;
   }
 
   List<String> names() throws AshlarException;
@@ -38,6 +47,9 @@ public interface Exports {
   default Use open(String name, boolean readOnly, String client) throws AshlarException {
     return open(name, readOnly);
   }
+
+  /** Called once the server has bound its address, before any client connects. */
+  default void listening(SocketAddress address) {}
 
   /** The memory of the devices, by which the server sizes its request buffers. */
   default long memoryBytes() {

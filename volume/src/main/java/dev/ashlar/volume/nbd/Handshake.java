@@ -11,7 +11,6 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed newstyle negotiation of one connection. It owns the export that it opens. */
@@ -21,12 +20,11 @@ final class Handshake implements AutoCloseable {
   private static final int EXPORT_NAME_PADDING = 124;
 
   /** The outcome of a successful negotiation. */
-  record Session(
-      String name,
-      BlockDevice device,
-      boolean structuredReplies,
-      boolean blockStatus,
-      CompletableFuture<?> revoked) {}
+  record Session(String name, Exports.Use use, boolean structuredReplies, boolean blockStatus) {
+    BlockDevice device() {
+      return use.device();
+    }
+  }
 
   private final Wire wire;
   private final String client;
@@ -215,13 +213,7 @@ final class Handshake implements AutoCloseable {
   private Exports.Description open(String name) throws AshlarException {
     Exports.Use use = exports.open(name, false, client);
     release = use.release();
-    session =
-        new Session(
-            name,
-            use.device(),
-            structuredReplies,
-            name.equals(allocationContextExport),
-            use.revoked());
+    session = new Session(name, use, structuredReplies, name.equals(allocationContextExport));
     return new Exports.Description(use.device().size(), use.device().isReadOnly());
   }
 

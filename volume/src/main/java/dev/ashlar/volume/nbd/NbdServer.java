@@ -94,6 +94,7 @@ public final class NbdServer implements AutoCloseable {
       NbdServer server =
           new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports, credentials);
       Exposure.warnIfOpen("The NBD gateway", server.address, credentials);
+      exports.listening(server.address);
       server.threads.execute(server::acceptConnections);
       server.threads.execute(() -> server.watchForStalls(stallTimeout));
       return server;

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -67,7 +68,9 @@ final class Transmission {
 
   /** Returns when the input has ended and all requests have been answered. */
   void serve() throws IOException {
-    var _ = session.revoked().thenRun(wire::close);
+    // The export outlives this connection, so it must not keep a callback for it.
+    CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    var _ = CompletableFuture.anyOf(session.use().revoked(), ended).thenRun(this::closeIfRevoked);
     try {
       while (wire.awaitInput()) {
         Request request = Request.decode(wire.receive(Request.BYTES));
@@ -84,6 +87,13 @@ final class Transmission {
       }
     } finally {
       budget.acquireUninterruptibly(Nbd.MAX_PAYLOAD_BYTES); // every request has a timeout
+      ended.complete(true);
+    }
+  }
+
+  private void closeIfRevoked() {
+    if (session.use().revoked().isDone()) {
+      wire.close();
     }
   }
 
@@ -147,7 +157,7 @@ final class Transmission {
     try {
       reply = handler.run();
     } catch (AshlarException | RuntimeException e) {
-      if (session.revoked().isDone()) {
+      if (session.use().revoked().isDone()) {
         throw new IOException("The export was revoked", e); // the client will repeat the request
       }
       Request.Failure failure = failure(request, e);
@@ -202,9 +212,12 @@ final class Transmission {
     return new ByteBuffer[] {replies.success(request)};
   }
 
-  private static void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
+  private void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
       throws AshlarException {
     long offset = request.offset();
+    if (request.modifies()) {
+      session.use().beforeChange().run();
+    }
     if (request.type() == Nbd.CMD_WRITE) {
       for (ByteBuffer buffer : payload) {
         target.write(offset, buffer);
@@ -251,6 +264,7 @@ final class Transmission {
     for (long at = request.offset(); at < end; at += buffer.limit()) {
       wire.receive(piece(buffer, at, end).duplicate());
       try {
+        session.use().beforeChange().run();
         target.write(at, buffer);
       } catch (AshlarException | RuntimeException e) {
         wire.skip(end - at - buffer.limit());

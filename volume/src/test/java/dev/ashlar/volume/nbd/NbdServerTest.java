@@ -69,7 +69,7 @@ final class NbdServerTest {
           BlockDevice device =
               describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : exported;
           openExports.incrementAndGet();
-          return new Use(device, openExports::decrementAndGet, revoked);
+          return new Use(device, openExports::decrementAndGet, revoked, () -> {});
         }
 
         @Override

@@ -1,0 +1,212 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.WriteThrough;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A device of a {@link VolumeHost}, with its connections and their registration. Thread-safe. */
+@NullMarked
+final class HostedVolume {
+  private static final Logger LOG = LoggerFactory.getLogger(HostedVolume.class);
+  private static final long POLL_NS = 1_000_000_000;
+
+  enum Mode {
+    WRITABLE,
+
+    /** One version, read-only. */
+    FIXED,
+
+    /** For clients that reconnect after a forced detach: they can read, but never write. */
+    DETACHED
+  }
+
+  /** Guarded by the host's monitor. */
+  int connections;
+
+  private final VolumeHost host;
+  private final Attacher attacher;
+  private final VolumeName name;
+  private final long inode;
+  private final Mode mode;
+  private final World.Signal closing;
+  private final CompletableFuture<String> revoked = new CompletableFuture<>();
+  private volatile @Nullable Parts parts;
+
+  /** Exactly one of {@code shared} and {@code fixed} is under the device. */
+  private record Parts(
+      ClientRegistration registration,
+      BlockDevice device,
+      @Nullable SharedVolume shared,
+      @Nullable AttachedVolume fixed) {}
+
+  HostedVolume(VolumeHost host, VolumeName name, long inode, Mode mode) {
+    this.host = host;
+    this.name = name;
+    this.inode = inode;
+    this.mode = mode;
+    attacher = host.attacher();
+    closing = attacher.catalog().world.signal();
+    var _ =
+        revoked.thenAccept(reason -> LOG.warn("Disconnecting the clients of {}: {}", name, reason));
+  }
+
+  boolean isRevoked() {
+    return revoked.isDone();
+  }
+
+  VolumeConnection connect(String client, Runnable leave) throws AshlarException {
+    Parts opened = open();
+    Runnable unregister = opened.registration.add(client);
+    try {
+      opened.registration.publish();
+      if (opened.shared != null) {
+        opened.shared.refresh();
+      }
+    } catch (AshlarException | RuntimeException e) {
+      unregister.run();
+      throw e;
+    }
+    return new Connection(opened, unregister, leave);
+  }
+
+  private synchronized Parts open() throws AshlarException {
+    Parts opened = parts;
+    if (opened != null) {
+      return opened;
+    }
+    ClientRegistration registration = attacher.register(inode, mode == Mode.WRITABLE);
+    if (mode == Mode.FIXED) {
+      AttachedVolume fixed = host.volumes.attachReadOnly(name, host::memoryShare);
+      opened = new Parts(registration, fixed, null, fixed);
+    } else {
+      SharedVolume shared =
+          new SharedVolume(attacher, name, inode, host::memoryShare, registration, revoked);
+      opened =
+          new Parts(
+              registration, host.writeThrough ? new WriteThrough(shared) : shared, shared, null);
+    }
+    parts = opened;
+    Parts watched = opened;
+    attacher.catalog().world.startLight("volume-watch-" + name, () -> watch(watched));
+    return opened;
+  }
+
+  private void watch(Parts watched) {
+    try {
+      while (!closing.await(POLL_NS) && !isRevoked()) {
+        try {
+          if (watched.shared != null) {
+            watched.shared.poll();
+          }
+          if (mode == Mode.WRITABLE && watched.registration.wasDetached()) {
+            revoked.complete(VolumeHost.DETACHED);
+          }
+        } catch (AshlarException e) {
+          LOG.debug("Cannot check whether {} was detached: {}", name, e.getMessage());
+        }
+        publishClients();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** A failure is made good by the next poll. */
+  void publishClients() {
+    Parts opened = parts;
+    try {
+      if (opened != null && !isRevoked()) {
+        opened.registration.publish();
+      }
+    } catch (AshlarException e) {
+      LOG.debug("Cannot list the clients of {}: {}", name, e.getMessage());
+    }
+  }
+
+  /** Call after the last connection has closed. */
+  void close() {
+    closing.raise();
+    Parts opened = parts;
+    if (opened == null) {
+      return;
+    }
+    opened.registration.close();
+    if (opened.shared != null) {
+      opened.shared.close();
+    }
+    if (opened.fixed != null) {
+      opened.fixed.abandon();
+    }
+  }
+
+  private final class Connection implements VolumeConnection {
+    private final Parts parts;
+    private final Runnable unregister;
+    private final Runnable leave;
+    private volatile boolean writing;
+
+    Connection(Parts parts, Runnable unregister, Runnable leave) {
+      this.parts = parts;
+      this.unregister = unregister;
+      this.leave = leave;
+    }
+
+    @Override
+    public BlockDevice device() {
+      return parts.device;
+    }
+
+    @Override
+    public void beforeChange() throws AshlarException {
+      if (mode == Mode.DETACHED) {
+        throw new AshlarException(
+            ErrorCode.LEASE_LOST,
+            name.title()
+                + " was detached from this gateway by force. To write it again, use another gateway or connect"
+                + " again "
+                + VolumeHost.RECONNECT_WINDOW.toSeconds()
+                + " seconds after the detach");
+      }
+      if (!writing) {
+        startWriting();
+      }
+    }
+
+    private synchronized void startWriting() {
+      if (!writing && parts.shared != null) {
+        parts.shared.addWritingClient();
+        writing = true;
+      }
+    }
+
+    @Override
+    public CompletableFuture<?> revoked() {
+      return revoked;
+    }
+
+    @Override
+    public void close() {
+      try {
+        if (writing && parts.shared != null) {
+          parts.shared.removeWritingClient();
+        }
+      } catch (AshlarException e) {
+        if (!host.writeThrough) { // otherwise none of the dropped writes was acknowledged
+          host.flushFailed.set(true);
+          LOG.error(
+              "Detached {} and dropped the writes that were not flushed: {}", name, e.getMessage());
+        }
+      } finally {
+        unregister.run();
+        leave.run();
+      }
+    }
+  }
+}

@@ -1,0 +1,317 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.engine.BlockDevice;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A volume that holds its lease only while clients write it. Thread-safe.
+ *
+ * <pre>
+ * following --first write--> writing --the last client that wrote leaves--> following
+ * writing   --only the background cleaner took over, and nothing is unflushed--> following
+ * any       --fenced, detached by force, or removed--> revoked, which is final
+ * </pre>
+ */
+@NullMarked
+final class SharedVolume implements BlockDevice {
+  private static final Logger LOG = LoggerFactory.getLogger(SharedVolume.class);
+
+  private final Attacher attacher;
+  private final VolumeName name;
+  private final long inode;
+  private final LongSupplier memoryBytes;
+  private final ClientRegistration registration;
+  private final FollowingVolume follower;
+  private final CompletableFuture<String> revoked;
+
+  /** Held while the lease is taken or given back. Taken before this object's monitor. */
+  private final ReentrantLock transition = new ReentrantLock();
+
+  private volatile @Nullable AttachedVolume writer;
+  private volatile long size;
+
+  /** Guarded by {@code transition}. */
+  private int writingClients;
+
+  // Guarded by this object's monitor, so that a writer is never dropped with unflushed changes.
+  private long changes;
+  private long flushedChanges;
+
+  @FunctionalInterface
+  private interface Query<T> {
+    T run(BlockDevice device) throws AshlarException;
+  }
+
+  @FunctionalInterface
+  private interface Change {
+    void applyTo(BlockDevice device) throws AshlarException;
+  }
+
+  /**
+   * @param revoked completed with a reason, by this object or its owner, to end all I/O
+   */
+  SharedVolume(
+      Attacher attacher,
+      VolumeName name,
+      long inode,
+      LongSupplier memoryBytes,
+      ClientRegistration registration,
+      CompletableFuture<String> revoked) {
+    this.attacher = attacher;
+    this.name = name;
+    this.inode = inode;
+    this.memoryBytes = memoryBytes;
+    this.registration = registration;
+    this.revoked = revoked;
+    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes);
+  }
+
+  /** Learns the current size, and checks that the volume is readable. */
+  void refresh() throws AshlarException {
+    size = queryOnce(BlockDevice::size);
+  }
+
+  @Override
+  public long size() {
+    AttachedVolume current = writer;
+    return current == null ? size : current.size();
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return false;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer target) throws AshlarException {
+    var _ =
+        query(device -> {
+          device.read(offset, target);
+          return true;
+        });
+  }
+
+  @Override
+  public Allocation allocation(long offset, long length) throws AshlarException {
+    return query(device -> device.allocation(offset, length));
+  }
+
+  private <T> T query(Query<T> query) throws AshlarException {
+    return attacher.retry().call(() -> queryOnce(query));
+  }
+
+  private <T> T queryOnce(Query<T> query) throws AshlarException {
+    while (true) {
+      requireNotRevoked();
+      AttachedVolume current = writer;
+      try {
+        return current == null ? follower.query(query::run) : query.run(current);
+      } catch (AshlarException e) {
+        if (current == null || !wasReplaced(current)) {
+          throw revokeIfRemoved(e);
+        }
+      }
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer source) throws AshlarException {
+    change(device -> device.write(offset, source));
+  }
+
+  @Override
+  public void trim(long offset, long length) throws AshlarException {
+    change(device -> device.trim(offset, length));
+  }
+
+  private void change(Change change) throws AshlarException {
+    while (true) {
+      AttachedVolume current = requireWriter();
+      try {
+        change.applyTo(current);
+        synchronized (this) {
+          if (current.equals(writer)) {
+            changes++;
+            return;
+          }
+        }
+      } catch (AshlarException e) {
+        if (!wasReplaced(current)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  @Override
+  public void flush() throws AshlarException {
+    AttachedVolume current;
+    long target;
+    synchronized (this) {
+      current = writer;
+      target = changes;
+      if (current == null || flushedChanges == target) {
+        return;
+      }
+    }
+    try {
+      current.flush();
+    } catch (AshlarException e) {
+      if (!wasReplaced(current)) {
+        throw e;
+      }
+    }
+    synchronized (this) {
+      flushedChanges = Math.max(flushedChanges, target);
+    }
+  }
+
+  private AttachedVolume requireWriter() throws AshlarException {
+    requireNotRevoked();
+    AttachedVolume current = writer;
+    if (current != null) {
+      return current;
+    }
+    Deadline deadline = new Deadline(attacher.catalog().world, Attacher.TAKEOVER_WAIT);
+    try {
+      do {
+        if (attacher.retry().call(this::tryAttach) && (current = writer) != null) {
+          return current;
+        }
+      } while (deadline.pause());
+      throw attacher.attached(name);
+    } catch (AshlarException e) {
+      throw revokeIfRemoved(e);
+    }
+  }
+
+  private boolean tryAttach() throws AshlarException {
+    transition.lock();
+    try {
+      requireNotRevoked();
+      if (writer != null) {
+        return true;
+      }
+      if (registration.wasDetached()) {
+        revoked.complete(VolumeHost.DETACHED);
+        requireNotRevoked();
+      }
+      LeasedLog log = attacher.tryLease(name, inode).orElse(null);
+      if (log == null) {
+        return false;
+      }
+      follower.release();
+      writer = attacher.serve(name, log, memoryBytes, false);
+      LOG.info("Attached {} for writing", name);
+      return true;
+    } finally {
+      transition.unlock();
+    }
+  }
+
+  /** After a failure of a writer: returns true if it is gone and no completed change with it. */
+  private boolean wasReplaced(AttachedVolume failed) {
+    if (!failed.isFenced()) {
+      return false;
+    }
+    synchronized (this) {
+      if (!failed.equals(writer)) {
+        return true;
+      }
+      if (!failed.wasOnlyCleaned() || flushedChanges < changes) {
+        revoked.complete("another process has taken it over or detached it");
+        return false;
+      }
+      stopWriting(failed);
+    }
+    failed.abandon();
+    return true;
+  }
+
+  private synchronized void stopWriting(AttachedVolume current) {
+    size = current.size();
+    writer = null;
+  }
+
+  private AshlarException revokeIfRemoved(AshlarException failure) {
+    if (failure.code() == ErrorCode.NOT_FOUND) {
+      revoked.complete("it was removed or replaced");
+    }
+    return failure;
+  }
+
+  private void requireNotRevoked() throws AshlarException {
+    if (revoked.isDone()) {
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST, name.title() + " is no longer served here: " + revoked.join());
+    }
+  }
+
+  /** Notices a takeover while the clients are idle. */
+  void poll() {
+    AttachedVolume current = writer;
+    if (current != null) {
+      var _ = wasReplaced(current);
+    }
+    follower.releaseIfIdle();
+  }
+
+  /** A client must call this before its first change. */
+  void addWritingClient() {
+    transition.lock();
+    try {
+      writingClients++;
+    } finally {
+      transition.unlock();
+    }
+  }
+
+  /**
+   * Gives the lease back after the last client that wrote.
+   *
+   * @throws AshlarException if completed changes were dropped
+   */
+  void removeWritingClient() throws AshlarException {
+    transition.lock();
+    try {
+      AttachedVolume current = writer;
+      if (--writingClients > 0 || current == null) {
+        return;
+      }
+      try {
+        flush();
+      } catch (AshlarException e) {
+        revoked.complete("its last writes could not be stored");
+        current.abandon();
+        throw e;
+      }
+      stopWriting(current);
+      detach(current);
+    } finally {
+      transition.unlock();
+    }
+  }
+
+  private void detach(AttachedVolume flushed) {
+    try {
+      flushed.close();
+    } catch (AshlarException e) {
+      LOG.debug("{} was detached without a checkpoint: {}", name.title(), e.getMessage());
+    }
+    LOG.info("Detached {}", name);
+  }
+
+  /** Frees the memory once all clients have left. */
+  void close() {
+    follower.release();
+  }
+}

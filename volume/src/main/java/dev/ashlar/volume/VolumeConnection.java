@@ -1,0 +1,22 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.engine.BlockDevice;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.NullMarked;
+
+/** One client's use of a volume on a {@link VolumeHost}. Thread-safe. */
+@NullMarked
+public interface VolumeConnection extends AutoCloseable {
+  BlockDevice device();
+
+  /** Must precede every change. Fails with LEASE_LOST if this client may not write. */
+  void beforeChange() throws AshlarException;
+
+  /** Completes when the device has failed for good, and the client should connect again. */
+  CompletableFuture<?> revoked();
+
+  /** Call once, after all I/O has ended. */
+  @Override
+  void close();
+}

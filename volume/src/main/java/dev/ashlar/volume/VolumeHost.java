@@ -1,0 +1,139 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The volumes that one gateway serves. Connections to a volume in the same mode share one device,
+ * from the first to the last of them, and the devices share the memory equally. Thread-safe.
+ */
+@NullMarked
+public final class VolumeHost {
+  static final String DETACHED = "it was detached with 'volume detach --force'";
+
+  /** Connections that arrive this soon after a forced detach are taken for its old clients. */
+  static final Duration RECONNECT_WINDOW = Duration.ofSeconds(30);
+
+  private static final long MIN_VOLUME_MEMORY_BYTES = 2 << 20;
+
+  final Volumes volumes;
+  final boolean writeThrough;
+  final AtomicBoolean flushFailed = new AtomicBoolean();
+  private final World world;
+  private final long memoryBytes;
+  private volatile Attacher attacher;
+
+  /** Changed under this object's monitor. */
+  private final Map<Key, HostedVolume> hosted = new ConcurrentHashMap<>();
+
+  /** By inode: when this gateway dropped its clients. Guarded by this object's monitor. */
+  private final Map<Long, Long> revokedNs = new HashMap<>();
+
+  private record Key(long inode, HostedVolume.Mode mode) {}
+
+  /**
+   * @param writeThrough whether a change returns only once it is durable
+   */
+  public VolumeHost(Volumes volumes, long memoryBytes, boolean writeThrough) {
+    this.volumes = volumes;
+    this.memoryBytes = memoryBytes;
+    this.writeThrough = writeThrough;
+    attacher = volumes.attacher();
+    world = attacher.catalog().world;
+  }
+
+  /** Declares the address that this process has bound, and so succeeds the last one that had. */
+  public void listening(SocketAddress address) {
+    attacher = attacher.at(GatewayPlace.of(address));
+  }
+
+  /**
+   * Connects a client. This takes no lease.
+   *
+   * @param readOnly serve the volume as it was at the first of the read-only connections
+   * @param client describes the client in {@link VolumeInfo#clients}
+   */
+  public VolumeConnection connect(VolumeName name, boolean readOnly, String client)
+      throws AshlarException {
+    long inode = attacher.catalog().get(name).inode();
+    Key key = new Key(inode, mode(inode, readOnly));
+    HostedVolume volume = join(name, key);
+    try {
+      return volume.connect(client, () -> leave(key, volume));
+    } catch (AshlarException | RuntimeException e) {
+      leave(key, volume);
+      throw e;
+    }
+  }
+
+  private HostedVolume.Mode mode(long inode, boolean readOnly) throws AshlarException {
+    if (readOnly) {
+      return HostedVolume.Mode.FIXED;
+    }
+    return wasRevokedRecently(inode) && attacher.isDetached(inode)
+        ? HostedVolume.Mode.DETACHED
+        : HostedVolume.Mode.WRITABLE;
+  }
+
+  private synchronized boolean wasRevokedRecently(long inode) {
+    HostedVolume current = hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE));
+    revokedNs.values().removeIf(ns -> world.nanoTime() - ns > RECONNECT_WINDOW.toNanos());
+    return revokedNs.containsKey(inode) || (current != null && current.isRevoked());
+  }
+
+  private synchronized HostedVolume join(VolumeName name, Key key) throws AshlarException {
+    HostedVolume volume = hosted.get(key);
+    if (volume == null && hosted.size() >= memoryBytes / MIN_VOLUME_MEMORY_BYTES) {
+      throw new AshlarException(
+          ErrorCode.TOO_LARGE,
+          "This gateway already serves "
+              + hosted.size()
+              + " volumes; raise its --memory or start another gateway");
+    }
+    if (volume == null || volume.isRevoked()) {
+      volume = new HostedVolume(this, name, key.inode, key.mode);
+      hosted.put(key, volume);
+    }
+    volume.connections++;
+    return volume;
+  }
+
+  private void leave(Key key, HostedVolume volume) {
+    boolean last;
+    synchronized (this) {
+      last = --volume.connections == 0;
+      if (volume.isRevoked() && key.mode == HostedVolume.Mode.WRITABLE) {
+        revokedNs.put(key.inode, world.nanoTime());
+      }
+      if (last) {
+        hosted.remove(key, volume);
+      }
+    }
+    if (last) {
+      volume.close();
+    } else {
+      volume.publishClients();
+    }
+  }
+
+  Attacher attacher() {
+    return attacher;
+  }
+
+  long memoryShare() {
+    return memoryBytes / Math.max(1, hosted.size());
+  }
+
+  /** Whether completed writes have been dropped without a flush since the last call. */
+  public boolean takeFlushFailure() {
+    return flushFailed.getAndSet(false);
+  }
+}

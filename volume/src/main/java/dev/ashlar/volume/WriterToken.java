@@ -1,0 +1,53 @@
+package dev.ashlar.volume;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Identifies one use of a log by a process. Stored as {@code ID[:DETAIL] PROCESS}; older releases
+ * compare the whole text and show the part after the first space.
+ *
+ * @param id random
+ * @param detail for a gateway its {@link GatewayPlace}; for the background cleaner the id of the
+ *     last other writer; otherwise empty
+ * @param process a description for operators
+ */
+@NullMarked
+record WriterToken(String id, String detail, String process) {
+  /** The process that reclaims the garbage of detached volumes. Every other writer preempts it. */
+  static final String CLEANER = "background cleaner";
+
+  private static final String DETACHED_PREFIX = "detached-";
+
+  private static final Pattern FORMAT = Pattern.compile("([^: ]*):?([^ ]*) ?(.*)", Pattern.DOTALL);
+
+  static WriterToken parse(String text) {
+    Matcher parts = FORMAT.matcher(text);
+    var _ = parts.matches(); // every text does
+    return new WriterToken(parts.group(1), parts.group(2), parts.group(3));
+  }
+
+  /** Replaces the token of a writer that is detached by force. */
+  static WriterToken detached(String id) {
+    return new WriterToken(DETACHED_PREFIX + id, "", "a writer that is being detached");
+  }
+
+  boolean isDetached() {
+    return lastWriter().startsWith(DETACHED_PREFIX);
+  }
+
+  boolean isCleaner() {
+    return process.equals(CLEANER);
+  }
+
+  /** The id of the last writer that could change what clients read. */
+  String lastWriter() {
+    return isCleaner() ? detail : id;
+  }
+
+  @Override
+  public String toString() {
+    return id + (detail.isEmpty() ? "" : ":" + detail) + " " + process;
+  }
+}
