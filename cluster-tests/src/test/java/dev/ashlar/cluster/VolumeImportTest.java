@@ -122,13 +122,15 @@ class VolumeImportTest {
 
   @Test
   void damagedImagesAndArchivesAreRefused() {
-    for (String format : List.of("qcow2", "vmdk", "vdi", "vhdx", "vpc", "qed")) {
+    for (String format : List.of("qcow2", "vmdk", "vdi", "vhdx", "vpc", "qed", "qcow")) {
       assertRefused(
           "qemu-img convert -f raw -O "
               + format
               + " raw image; truncate -s $(($(stat -c %s image) * 2 / 3)) image",
           "image");
     }
+    assertRefused(
+        "qemu-img convert -f raw -O qcow2 raw image; truncate -s -20000 image", "truncated");
     assertRefused("gzip < raw > image; truncate -s -9 image", "gzip failed");
     assertRefused("tar czf image raw", "extract");
     rig.volumeFails("import ./raw bad --format qcow2", 1, "is raw, not qcow2");

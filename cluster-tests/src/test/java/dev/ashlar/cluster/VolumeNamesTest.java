@@ -72,8 +72,6 @@ class VolumeNamesTest {
     VolumeRig.Job client = connect("live");
     for (String command :
         List.of(
-            "rm -r /.volumes",
-            "mv /.volumes /old",
             "rm -f /link/live",
             "mv /.volumes/live /x",
             "mv /image /.volumes/live",
@@ -88,6 +86,8 @@ class VolumeNamesTest {
             "put -r tree/.volumes /")) {
       rig.mustFail("./ashlar " + command, "ashlar volume rm saved@s");
     }
+    rig.mustFail("./ashlar rm -r /.volumes", "ashlar volume rm");
+    rig.mustFail("./ashlar mv /.volumes /old", "ashlar volume rm");
     rig.mustFail("./ashlar rm /.volumes/saved", "has snapshots");
     assertIntact("a-idle", "live", "saved", "saved@s");
     client.type("write -f 0 1024", "wrote 1024");

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.stream.Collectors;
+import java.util.List;
 
 /** Gives the scripts of a {@link VolumeRig} the program as {@code ./ashlar}. */
 final class VolumeShell {
@@ -12,17 +12,18 @@ final class VolumeShell {
 
   /** Logs, temporary files and mappings stay in the scratch directory. */
   static VolumeRig rig(LocalCluster cluster, Path dir) throws IOException {
-    String program =
-        Shell.command("--cluster", cluster.address()).stream()
-            .map(word -> "'" + word + "'")
-            .collect(Collectors.joining(" "));
+    List<String> command = Shell.command("help");
+    command.removeLast();
+    String program = "'" + String.join("' '", command) + "'";
     Path script = dir.resolve("ashlar");
     Files.createDirectory(dir.resolve("tmp"));
     Files.writeString(
         script,
         "#!/bin/sh\nd='"
             + dir
-            + "'\nexport HOME=$d TMPDIR=$d/tmp ASHLAR_MAPPINGS=$d/m\nexec "
+            + "'\nexport HOME=$d TMPDIR=$d/tmp ASHLAR_MAPPINGS=$d/m ASHLAR_CLUSTER="
+            + cluster.address()
+            + "\nexec "
             + program
             + " \"$@\"\n");
     Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));

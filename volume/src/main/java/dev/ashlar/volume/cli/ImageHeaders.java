@@ -50,15 +50,6 @@ final class ImageHeaders {
     };
   }
 
-  /** Whether a vdi image lacks blocks at its end, which {@code qemu-img check} does not notice. */
-  static boolean isTruncatedVdi(FileChannel image) throws IOException {
-    ByteBuffer header = read(image, 0, SECTOR_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    long dataOffset = Integer.toUnsignedLong(header.getInt(0x158));
-    long blockBytes = Integer.toUnsignedLong(header.getInt(0x178));
-    long blocks = Integer.toUnsignedLong(header.getInt(0x184));
-    return image.size() < dataOffset + blocks * blockBytes;
-  }
-
   /** Accepts only a sparse extent whose embedded descriptor lists nothing but that extent. */
   private static Optional<String> vmdkDependency(FileChannel image, ByteBuffer header)
       throws IOException {

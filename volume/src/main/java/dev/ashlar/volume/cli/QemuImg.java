@@ -7,7 +7,9 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.nbd.Exports;
 import dev.ashlar.volume.nbd.NbdServer;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -32,6 +34,8 @@ record QemuImg(ImageFormat format, Path image, String source) {
   private static final String INPUT = "/dev/stdin";
   private static final int CHECK_FOUND_CORRUPTION = 2;
   private static final int MAX_REPORT_BYTES = 1 << 16;
+  private static final Pattern DATA_EXTENT =
+      Pattern.compile("\"length\": (\\d{1,18}),.*\"data\": true,.*\"offset\": (\\d{1,18})");
   private static final Pattern VIRTUAL_SIZE =
       Pattern.compile("(?m)^virtual size: .*\\((\\d{1,18}) bytes\\)");
 
@@ -72,8 +76,7 @@ record QemuImg(ImageFormat format, Path image, String source) {
                 + " -O qcow2 IMAGE MERGED' and import the result");
       }
       try (ExternalProgram check = run("check", "-q", INPUT)) {
-        if (check.awaitExit() == CHECK_FOUND_CORRUPTION
-            || (format == ImageFormat.VDI && ImageHeaders.isTruncatedVdi(file))) {
+        if (check.awaitExit() == CHECK_FOUND_CORRUPTION || dataEnd() > file.size()) {
           throw new FailedException(
               source
                   + " is a truncated or damaged "
@@ -81,6 +84,23 @@ record QemuImg(ImageFormat format, Path image, String source) {
                   + " image; copy it again, or see 'qemu-img check'");
         }
       }
+    }
+  }
+
+  /** The offset in the image at which its last uncompressed data ends. */
+  private long dataEnd() throws IOException {
+    try (ExternalProgram map = run("map", "--output=json", INPUT);
+        BufferedReader extents =
+            new BufferedReader(
+                new InputStreamReader(map.checkedOutput(source), StandardCharsets.UTF_8))) {
+      long end = 0;
+      for (String line = extents.readLine(); line != null; line = extents.readLine()) {
+        Matcher extent = DATA_EXTENT.matcher(line);
+        if (extent.find()) {
+          end = Math.max(end, Long.parseLong(extent.group(1)) + Long.parseLong(extent.group(2)));
+        }
+      }
+      return end;
     }
   }
 
