@@ -1,0 +1,202 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.testing.JavaProcess;
+import dev.ashlar.testing.Ports;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A real Linux kernel on a volume, while the processes below it are killed. */
+@Tag("extended")
+class VolumeGuestTest {
+  private static final Path MANUAL = Path.of("../docs/VIRTUAL-MACHINES.md");
+  private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
+  private static final int GATEWAY_KILLS = 3;
+  private static final int FILES_PER_PHASE = 9;
+
+  /** The ports of a local cluster that clients use: the masters' and the first chunk servers'. */
+  private static final int CLIENT_PORTS = 13;
+
+  /** The direct writer keeps acknowledged writes unflushed for most of the time. */
+  private static final String WRITERS =
+      """
+      mount -t ext4 -o errors=remount-ro,discard /dev/vda /mnt
+      head -c 4194304 /dev/urandom > /tmp/random
+      write() { # NAME BYTES FLAGS...
+        name=$1 bytes=$2; shift 2
+        for i in $(seq 100000); do
+          { echo $name-$i; tail -c +$((i * 37)) /tmp/random; } | head -c $bytes > /tmp/$name
+          sum=$(md5sum < /tmp/$name | cut -c 1-32)
+          dd if=/tmp/$name of=/mnt/$name-$i conv=fsync "$@" 2>/dev/null || { echo "FAILED $name-$i"; return; }
+          echo "synced $sum $name-$i end"
+        done
+      }
+      write small 5000 &
+      write buffered 300000 bs=64k &
+      write direct 1048576 bs=4k oflag=direct &
+      wait
+      """;
+
+  @TempDir Path dir;
+
+  @BeforeAll
+  static void requireQemu() {
+    Guest.require();
+  }
+
+  @Test
+  void syncedFilesSurviveTheGatewayAChunkServerAndTheLeader() throws IOException {
+    try (LocalCluster cluster = LocalCluster.start(3, 4, "rs-2-1");
+        VolumeRig rig = VolumeShell.rig(cluster, dir)) {
+      rig.sh("mkfs.ext4 -q -E lazy_itable_init=0 image 1g");
+      rig.volume("import ./image vm1");
+      int port = Ports.free();
+      VolumeRig.Job gateway = gateway(rig, port);
+      VolumeRig.Job guest = Guest.boot(rig, dir, WRITERS, "-m 256 " + diskFromTheManual(port));
+      awaitMoreFiles(guest);
+      for (int i = 0; i < GATEWAY_KILLS; i++) {
+        gateway.signal("KILL");
+        gateway.awaitExit();
+        gateway = gateway(rig, port);
+        awaitMoreFiles(guest);
+      }
+      cluster.kill("server-1");
+      awaitMoreFiles(guest);
+      cluster.kill(cluster.leader());
+      awaitMoreFiles(guest);
+      guest.signal("KILL");
+      guest.awaitExit();
+
+      assertFalse(guest.output().contains("FAILED"), guest.output());
+      Files.write(dir.resolve("sums"), syncedFiles(guest));
+      rig.volume("export vm1 ./copy");
+      rig.sh(
+          """
+          e2fsck -p -E journal_only copy; e2fsck -fn copy
+          mkdir files; debugfs -R 'rdump / files' copy
+          cd files; md5sum --quiet --strict -c ../sums
+          """);
+    }
+  }
+
+  private static String diskFromTheManual(int port) throws IOException {
+    return Files.readAllLines(MANUAL).stream()
+        .dropWhile(line -> !line.startsWith("  -blockdev"))
+        .takeWhile(line -> !line.startsWith("```"))
+        .collect(Collectors.joining("\n"))
+        .replace("10809", String.valueOf(port));
+  }
+
+  private static VolumeRig.Job gateway(VolumeRig rig, int port) throws IOException {
+    VolumeRig.Job gateway = rig.background("exec ./ashlar nbd --listen 127.0.0.1:" + port);
+    gateway.awaitOutput("Serving volumes");
+    return gateway;
+  }
+
+  /** In the format of md5sum. */
+  private static List<String> syncedFiles(VolumeRig.Job guest) throws IOException {
+    return SYNCED
+        .matcher(guest.output())
+        .results()
+        .map(file -> file.group(1) + "  " + file.group(2))
+        .toList();
+  }
+
+  private static void awaitMoreFiles(VolumeRig.Job guest) throws IOException {
+    int wanted = syncedFiles(guest).size() + FILES_PER_PHASE;
+    Await.until(
+        "the guest has synced " + wanted + " files",
+        VolumeRig.LIMIT,
+        () -> {
+          try {
+            assertTrue(
+                guest.process().isAlive() && !guest.output().contains("FAILED"), guest.output());
+            return syncedFiles(guest).size() >= wanted;
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        });
+  }
+
+  /**
+   * The guest runs this build from the host's read-only root. Its only network is a relay from its
+   * own loopback ports to those of the cluster.
+   */
+  @Test
+  void mapUsesTheKernelsNbdDriverAndOutlivesItsGateway() throws IOException {
+    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
+        VolumeRig rig = VolumeShell.rig(cluster, dir)) {
+      rig.sh("mkfs.ext4 -q -E lazy_itable_init=0 image 64m");
+      rig.volume("import ./image vm1");
+      int first = Integer.parseInt(cluster.address().split(":", -1)[1]);
+      String relays =
+          IntStream.range(first, first + CLIENT_PORTS)
+              .mapToObj(port ->
+                  ",guestfwd=tcp:10.0.2.100:%d-cmd:busybox nc 127.0.0.1 %d".formatted(port, port))
+              .collect(Collectors.joining());
+      String program =
+          "'" + String.join("' '", JavaProcess.command("dev.ashlar.launcher.Main")) + "'";
+      String script =
+          """
+          mkdir /host; mount -t 9p -o ro,trans=virtio,cache=loose,msize=512000 host /host
+          for d in dev proc sys; do mount --bind /$d /host/$d; done; mount -t tmpfs run /host/run
+          ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0
+          for port in $(seq %d %d); do nc -ll -p $port -e nc 10.0.2.100 $port & done
+          export ASHLAR_CLUSTER=%s HOME=/run
+          export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:-UsePerfData -Djava.io.tmpdir=/run -Dashlar.erasure.kernel=scalar'
+          volume() { chroot /host %s volume "$@"; }
+          pid() { cat /host/run/ashlar-mappings/*/$1.pid; }
+          trap 'dmesg | tail; cat /host/run/.local/state/ashlar/*' EXIT
+
+          device=$(volume map vm1); echo "mapped $device $(blockdev --getsize64 $device) $(cat /sys/block/${device#/dev/}/queue/write_cache)"
+          mount -t ext4 -o errors=remount-ro $device /mnt
+          write() { seq 100000 | dd of=/mnt/$1 bs=64k conv=fsync; echo "wrote $1"; }
+          write first
+          kill -STOP $(pid gateway); write second & writer=$!
+          until [ "$(awk '{ print $1 + $2 }' /sys/block/${device#/dev/}/inflight)" != 0 ]; do sleep 0.1; done
+          kill -9 $(pid gateway); wait $writer
+          kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
+          [ "$(volume map vm1)" = $device ]; wait $writer
+          if volume unmap vm1; then exit 1; fi
+          fstrim /mnt; umount /mnt; volume unmap $device
+          [ "$(ls /host/run/ashlar-mappings)" = lock ]; [ $(cat /sys/block/${device#/dev/}/size) = 0 ]; echo unmapped
+          """
+              .formatted(first, first + CLIENT_PORTS - 1, cluster.address(), program);
+      VolumeRig.Job guest =
+          Guest.boot(
+              rig,
+              dir,
+              script,
+              "-m 1536 -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap -device virtio-net-pci,netdev=relay,romfile= -netdev 'user,id=relay,restrict=on"
+                  + relays
+                  + "'");
+      for (String step :
+          List.of(
+              "mapped /dev/nbd",
+              " 67108864 write back",
+              "wrote first",
+              "wrote second",
+              "wrote third",
+              "is in use",
+              "unmapped")) {
+        guest.awaitOutput(step);
+      }
+      rig.volume("export vm1 ./copy");
+      rig.sh(
+          "e2fsck -fn copy; for file in first second third; do debugfs -R \"cat $file\" copy | cmp - <(seq 100000); done");
+    }
+  }
+}
