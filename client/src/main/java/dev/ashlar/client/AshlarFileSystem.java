@@ -525,7 +525,8 @@ public final class AshlarFileSystem implements AutoCloseable {
       throws AshlarException {
     return target
         .mutable("Cloning a range")
-        .cloneRange(sourceInode, sourceOffset, targetOffset, length);
+        .cloneRange(sourceInode, sourceOffset, targetOffset, length, true)
+        .attr();
   }
 
   /**

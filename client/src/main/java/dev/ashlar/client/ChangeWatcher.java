@@ -7,8 +7,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reports changes in commit order, also across a failover. One thread polls; any thread may close
@@ -23,13 +26,22 @@ public final class ChangeWatcher implements AutoCloseable {
     TREE
   }
 
+  /** A request cannot be changed while it waits, so a file that is opened is noticed this late. */
+  private static final long OPEN_FILES_WAIT_NS = 500_000_000L;
+
   private final ClientServices services;
   private final ClientLease lease;
   private final OpenFileTable files;
   private final long inode;
   private final Scope scope;
   private final boolean includeOwn;
+  private final boolean openFilesOnly;
   private long position = PosixRequest.ReadChanges.NOW;
+
+  /** The files that the last request asked about, and its position. Null stands for all. */
+  private long @Nullable [] watched;
+
+  private long watchedFrom;
   private volatile boolean closed;
 
   ChangeWatcher(
@@ -38,15 +50,19 @@ public final class ChangeWatcher implements AutoCloseable {
       OpenFileTable files,
       long inode,
       Scope scope,
-      boolean includeOwn)
+      boolean includeOwn,
+      boolean openFilesOnly)
       throws AshlarException {
+    this.openFilesOnly = openFilesOnly;
     this.services = services;
     this.lease = lease;
     this.files = files;
     this.inode = inode;
     this.scope = scope;
     this.includeOwn = includeOwn;
+    watched = openFilesOnly ? filter(files.inodes()) : null;
     var _ = nextPage(0);
+    watchedFrom = position;
   }
 
   /**
@@ -58,7 +74,7 @@ public final class ChangeWatcher implements AutoCloseable {
     long waitNs = Math.max(0, TimeUnit.NANOSECONDS.convert(wait));
     long leftNs = waitNs;
     while (!closed) {
-      PosixReply.ChangePage page = nextPage(leftNs);
+      PosixReply.ChangePage page = openFilesOnly ? nextPageOfOpenFiles(leftNs) : nextPage(leftNs);
       if (page.gap()) {
         files.invalidateAll();
         return List.of(
@@ -73,21 +89,54 @@ public final class ChangeWatcher implements AutoCloseable {
     return List.of();
   }
 
-  /** The masters log changes only while a client lease exists. */
   private PosixReply.ChangePage nextPage(long waitNs) throws AshlarException {
-    PosixReply.ChangePage page =
-        lease.call(_ -> lease.poll(waitNs, this::request, PosixReply.ChangePage.class));
+    PosixReply.ChangePage page = read(position, watched, waitNs);
     position = page.next();
     return page;
   }
 
-  private PosixRequest request(int waitMs) {
-    return new PosixRequest.ReadChanges(
-        position,
-        inode,
-        scope == Scope.TREE,
-        includeOwn ? 0 : services.masters().clientId(),
-        waitMs);
+  /** The last request did not cover the files that were opened since, so those are read first. */
+  private PosixReply.ChangePage nextPageOfOpenFiles(long waitNs) throws AshlarException {
+    long[] open = files.inodes();
+    long[] known = watched;
+    long[] added =
+        known == null
+            ? new long[0]
+            : Arrays.stream(open).filter(file -> Arrays.binarySearch(known, file) < 0).toArray();
+    List<PosixReply.LoggedChange> missed = new ArrayList<>();
+    boolean gap = false;
+    for (long from = watchedFrom; added.length > 0 && from < position && !gap; ) {
+      PosixReply.ChangePage page = read(from, filter(added), 0);
+      missed.addAll(page.changes());
+      gap = page.gap();
+      from = page.next();
+    }
+    watched = filter(open);
+    watchedFrom = position;
+    return gap || !missed.isEmpty()
+        ? new PosixReply.ChangePage(missed, position, gap, true)
+        : nextPage(Math.min(waitNs, OPEN_FILES_WAIT_NS));
+  }
+
+  private static long @Nullable [] filter(long[] inodes) {
+    return inodes.length <= PosixRequest.ReadChanges.MAX_FILES ? inodes : null;
+  }
+
+  /** The masters log changes only while a client lease exists. */
+  private PosixReply.ChangePage read(long from, long @Nullable [] only, long waitNs)
+      throws AshlarException {
+    return lease.call(_ ->
+        lease.poll(
+            waitNs,
+            waitMs ->
+                new PosixRequest.ReadChanges(
+                    from,
+                    inode,
+                    scope == Scope.TREE,
+                    includeOwn ? 0 : services.masters().clientId(),
+                    waitMs,
+                    only),
+            PosixReply.ChangePage.class));
   }
 
   private static FileChange convert(PosixReply.LoggedChange change) {

@@ -109,15 +109,30 @@ public final class OpenFile implements Closeable {
    */
   public long cloneFrom(OpenFile source, long sourceOffset, long offset, long length)
       throws AshlarException {
+    return cloneFrom(source, sourceOffset, offset, length, true);
+  }
+
+  /**
+   * Like {@link #cloneFrom}, but returns a short count if the range has many extents, as
+   * copy_file_range does. The caller continues with the rest.
+   */
+  public long clonePrefixFrom(OpenFile source, long sourceOffset, long offset, long length)
+      throws AshlarException {
+    return cloneFrom(source, sourceOffset, offset, length, false);
+  }
+
+  private long cloneFrom(
+      OpenFile source, long sourceOffset, long offset, long length, boolean whole)
+      throws AshlarException {
     var _ = source.sync();
     long count = Ranges.end(sourceOffset, length, source.refresh().size()) - sourceOffset;
     if (count <= 0) {
       return 0;
     }
-    var _ =
-        file.change(
-            handle(), content -> content.cloneRange(source.inode(), sourceOffset, offset, count));
-    return count;
+    return file.change(
+            handle(),
+            content -> content.cloneRange(source.inode(), sourceOffset, offset, count, whole))
+        .length();
   }
 
   /** See {@link FileReader#dataRanges}; includes buffered writes. */

@@ -199,7 +199,17 @@ public final class PosixFileSystem implements Closeable {
   public ChangeWatcher watch(long inode, ChangeWatcher.Scope scope, boolean includeOwn)
       throws AshlarException {
     var _ = fs.getattr(inode);
-    return new ChangeWatcher(services, lease, files, inode, scope, includeOwn);
+    return new ChangeWatcher(services, lease, files, inode, scope, includeOwn, false);
+  }
+
+  /**
+   * Reports the changes that other clients make to this client's open files below a directory, and
+   * possibly others. Unlike a watcher of the tree, it costs nothing for changes of other files.
+   */
+  public ChangeWatcher watchOpenFiles(long directory) throws AshlarException {
+    var _ = fs.getattr(directory);
+    return new ChangeWatcher(
+        services, lease, files, directory, ChangeWatcher.Scope.TREE, false, true);
   }
 
   /** Publishes all buffered writes, then ends all handles, locks and watchers. */

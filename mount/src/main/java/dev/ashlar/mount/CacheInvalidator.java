@@ -32,7 +32,7 @@ record CacheInvalidator(
   }
 
   private void follow() {
-    try (ChangeWatcher watcher = posix.watch(inodes.root(), ChangeWatcher.Scope.TREE, false)) {
+    try (ChangeWatcher watcher = posix.watchOpenFiles(inodes.root())) {
       handles.openInodes().forEach(this::invalidate);
       while (!Thread.currentThread().isInterrupted()) {
         Set<Long> changed = new HashSet<>();
@@ -50,7 +50,7 @@ record CacheInvalidator(
     }
   }
 
-  /** Also for files that are not open: an open may be in progress. */
+  /** Also for files without a handle: an open may be in progress. */
   private void invalidate(long inode) {
     kernel.invalidatePages(inodes.node(inode), 0);
   }

@@ -66,6 +66,12 @@ final class FileEditor {
         publish(() -> fs.fsync(handle));
         cloneRange();
       }
+      case 2 -> {
+        publish(() -> fs.fsync(handle));
+        if (random.nextInt(3) == 0) {
+          multiplyExtents();
+        }
+      }
       default -> publish(() -> fs.fsync(handle));
     }
     if (random.nextBoolean()) {
@@ -154,9 +160,19 @@ final class FileEditor {
   }
 
   private void cloneRange() throws AshlarException {
+    cloneRange(random.nextInt(expected.length + 1), offset(), 1 + random.nextInt(40_000));
+  }
+
+  /** Doubles a short range until hundreds of extents refer to the same bytes. */
+  private void multiplyExtents() throws AshlarException {
     int from = random.nextInt(expected.length + 1);
-    int to = offset();
-    int length = 1 + random.nextInt(40_000);
+    int length = 1 + random.nextInt(32);
+    for (int doublings = 7 + random.nextInt(3); doublings > 0; doublings--, length *= 2) {
+      cloneRange(from, from + length, length);
+    }
+  }
+
+  private void cloneRange(int from, int to, int length) throws AshlarException {
     expect(to, Arrays.copyOfRange(expected, from, from + length));
     int version = history.begin(expected.clone(), world.scheduler().nowNs());
     fs.cloneRange(handle.inode(), from, handle, to, length);

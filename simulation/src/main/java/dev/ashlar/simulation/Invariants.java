@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -70,6 +71,11 @@ final class Invariants {
     try (ReadTxn txn = cluster.newest().store().read()) {
       if (!Journals.all(new Tables(txn)).isEmpty()) {
         return "A journal is neither folded nor deleted";
+      }
+      for (Table table : List.of(Table.CONTINUATIONS, Table.EDITED_FILES, Table.PINNED_MAPS)) {
+        if (!new Tables(txn).keys(table.key(), 1).isEmpty()) {
+          return "A large command has left a row in " + table;
+        }
       }
     }
     Map<Long, BlockStore> stores = new HashMap<>();

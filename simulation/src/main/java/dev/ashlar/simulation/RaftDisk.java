@@ -1,7 +1,7 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.master.raft.LogApplier;
-import dev.ashlar.master.server.EmbeddedMaster;
+import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -23,7 +23,7 @@ final class RaftDisk {
   private long synced;
   long term;
   String votedFor = "";
-  LogApplier applier = EmbeddedMaster.applier();
+  LogApplier applier = new BoundedApplier(Changes.ENTRY_BUDGET);
 
   MemoryStore store() {
     return store;

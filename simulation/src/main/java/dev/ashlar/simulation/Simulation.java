@@ -104,6 +104,11 @@ final class Simulation {
   }
 
   private void play() {
+    for (Machine machine : cluster.machines()) {
+      if (machine instanceof MasterMachine master) {
+        master.disk().applier = new BoundedApplier(BoundedApplier.budgetFor(plan.seed()));
+      }
+    }
     UpgradeScenario upgrade = new UpgradeScenario(plan, cluster, scheduler);
     cluster.start();
     await("a leader", 120 * S, () -> cluster.leader() != null);

@@ -60,7 +60,7 @@ public final class JournalService {
   /** The soft state of one journal, guarded by the service. */
   private static final class Progress {
     final long seenNs;
-    CompletableFuture<?> task = CompletableFuture.completedFuture(true);
+    CompletableFuture<?> continuation = CompletableFuture.completedFuture(true);
     boolean failing;
     long failingSinceNs;
     long retryAtNs;
@@ -176,10 +176,10 @@ public final class JournalService {
     synchronized (this) {
       Progress state = progressOf(journal);
       state.stuck = null;
-      if (!state.task.isDone()) {
+      if (!state.continuation.isDone()) {
         return; // a running fold could leave a fence behind
       }
-      state.task = done;
+      state.continuation = done;
     }
     var _ =
         folder
@@ -194,7 +194,7 @@ public final class JournalService {
    */
   synchronized CompletableFuture<?> fold(JournalRow journal) {
     Progress state = progressOf(journal);
-    if (state.task.isDone() && world.nanoTime() - state.retryAtNs >= 0) {
+    if (state.continuation.isDone() && world.nanoTime() - state.retryAtNs >= 0) {
       CompletableFuture<Boolean> done = new CompletableFuture<>();
       try {
         pool.execute(() -> {
@@ -204,17 +204,19 @@ public final class JournalService {
             done.complete(true);
           }
         });
-        state.task = done;
+        state.continuation = done;
       } catch (RejectedExecutionException e) {
         LOG.debug("Too many folds are queued; journal {} waits", journal.id());
       }
     }
-    return state.task;
+    return state.continuation;
   }
 
   private void attempt(JournalRow journal) {
     try {
-      if (metadata.replicator().isLeader() && isOpen(journal)) {
+      if (metadata.replicator().isLeader()
+          && isOpen(journal)
+          && !read(t -> t.isBeingEdited(journal.inode()))) {
         boolean abandoned = read(t -> Journals.writer(t, journal) == 0);
         int records = folder.fold(journal, false).entries().size();
         if (abandoned) {

@@ -18,12 +18,15 @@ import dev.ashlar.master.state.Queries;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.content.SpaceReserve;
+import dev.ashlar.master.state.extent.Relocation;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
@@ -235,11 +238,13 @@ public final class Leader {
     duty("expire tasks", board::expire);
     duty("give up on silent servers", () -> board.silent(liveness.freeSlots().keySet()));
     duty("record the history", rollback::run);
+
     duty("migrate and reclaim extents", () -> contentMaintenance.run(!rollback.held()));
     if (rollback.held()) {
       duty("count redundancy", () -> healing.survey(topology));
       return; // the remaining duties move or delete data
     }
+    duty("continue large commands", metadata.continuations()::run);
     duty("look after leases", leases::run);
     duty("fold and delete journals", () -> journals.run(topology));
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
@@ -335,6 +340,12 @@ public final class Leader {
   }
 
   private Command chosen(Command command) throws AshlarException {
+    if (command instanceof ExtentCommand.Relocate m) {
+      return metadata.read(txn -> {
+        Relocation.requireAffordable(new Tables(txn), m.moves());
+        return m;
+      });
+    }
     if (command instanceof JournalCommand.OpenJournal open) {
       return journals.fill(open);
     }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -24,6 +25,7 @@ public final class Leases {
   private static final long AGES_MS = TimeUnit.DAYS.toMillis(10_000);
   private static final long SESSION_CHECK_NS = 60_000_000_000L;
   private static final int SESSIONS_PER_CHECK = 10_000;
+  private static final int EXPIRED_AT_ONCE = 256;
 
   /** Each may let go of a thousand chunks, while nobody else gets anything done. */
   private static final int CLOSED_AT_ONCE = 20;
@@ -178,9 +180,11 @@ public final class Leases {
     }
     if (!idle.isEmpty()) {
       LOG.info("Expiring {} idle client sessions", idle.size());
-      var _ =
-          metadata.propose(
-              new LogCommand.ExpireSessions(idle.stream().mapToLong(c -> c).toArray()));
+    }
+    CompletableFuture<?> previous = CompletableFuture.completedFuture(null);
+    for (int from = 0; from < idle.size(); from += EXPIRED_AT_ONCE) {
+      long[] batch = idle.stream().skip(from).limit(EXPIRED_AT_ONCE).mapToLong(c -> c).toArray();
+      previous = previous.thenCompose(_ -> metadata.propose(new LogCommand.ExpireSessions(batch)));
     }
   }
 

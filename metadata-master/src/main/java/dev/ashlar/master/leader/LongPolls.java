@@ -1,5 +1,7 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.leader.ParkedPolls.Poll;
+import dev.ashlar.master.state.posix.ChangeReader;
 import dev.ashlar.master.state.posix.PosixQueries;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
@@ -7,10 +9,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -29,15 +31,13 @@ public final class LongPolls {
   /** The pause after a round, in multiples of its duration: many polls cannot occupy a core. */
   private static final int PAUSE_FACTOR = 4;
 
-  private record Parked(
-      PosixRequest request, long deadlineNs, CompletableFuture<MasterReply> reply) {}
-
   private final Metadata metadata;
   private final World world;
   private final World.Signal changed;
-  private final List<Parked> parked = new ArrayList<>();
+  private final ChangeReader changes = new ChangeReader();
+  private final List<Poll> arrivals = new ArrayList<>();
 
-  /** Includes the requests that the thread is evaluating. */
+  /** Includes the requests that the thread has. */
   private int waiting;
 
   LongPolls(Metadata metadata, World world) {
@@ -55,11 +55,28 @@ public final class LongPolls {
   public CompletableFuture<MasterReply> answer(PosixRequest request) {
     long waitNs = TimeUnit.MILLISECONDS.toNanos(Math.clamp(request.waitMs(), 0, MAX_WAIT_MS));
     CompletableFuture<MasterReply> reply = new CompletableFuture<>();
-    evaluate(new Parked(request, world.nanoTime() + waitNs, reply)).ifPresent(this::park);
+    try {
+      PosixQueries.Evaluation result =
+          metadata.read(txn -> PosixQueries.evaluate(new Tables(txn), changes, request));
+      // A watcher that is not behind waits for its turn even if it has news.
+      boolean urgent =
+          result.reply() instanceof PosixReply.ChangePage page
+              ? page.gap() || page.more()
+              : result.news();
+      if (urgent || waitNs == 0) {
+        reply.complete(result.reply());
+      } else {
+        park(new Poll(result.news() ? request : result.next(), world.nanoTime() + waitNs, reply));
+      }
+    } catch (Refusal refusal) {
+      reply.completeExceptionally(refusal.exception());
+    } catch (RuntimeException | VirtualMachineError e) {
+      reply.completeExceptionally(unreadable(e));
+    }
     return reply;
   }
 
-  private synchronized void park(Parked poll) {
+  private synchronized void park(Poll poll) {
     if (waiting == MAX_WAITING) {
       poll.reply.completeExceptionally(
           new AshlarException(
@@ -70,40 +87,26 @@ public final class LongPolls {
       world.startLight("master-long-polls", this::run);
     }
     waiting++;
-    parked.add(poll);
+    arrivals.add(poll);
     changed.raise(); // the state may have changed since the first evaluation
   }
 
-  /** Answers the request, or returns it if it must wait. */
-  private Optional<Parked> evaluate(Parked poll) {
-    try {
-      PosixQueries.Evaluation result =
-          metadata.read(txn -> PosixQueries.evaluate(new Tables(txn), poll.request));
-      if (!result.news() && poll.deadlineNs - world.nanoTime() > 0) {
-        return Optional.of(new Parked(result.next(), poll.deadlineNs, poll.reply));
-      }
-      poll.reply.complete(result.reply());
-    } catch (Refusal refusal) {
-      poll.reply.completeExceptionally(refusal.exception());
-    } catch (RuntimeException | VirtualMachineError e) { // for example, the store was closed
-      poll.reply.completeExceptionally(
-          new AshlarException(ErrorCode.RETRY, "The master cannot read its metadata: " + e, e));
-    }
-    return Optional.empty();
-  }
-
   private void run() {
+    ParkedPolls parked = new ParkedPolls(changes, world.nanoTime());
     while (true) {
       long startNs = world.nanoTime();
-      List<Parked> round;
-      synchronized (this) {
-        round = List.copyOf(parked);
-        parked.clear();
+      List<Poll> added = takeArrivals();
+      try {
+        var _ =
+            metadata.read(txn -> {
+              parked.round(new Tables(txn), added, startNs);
+              return true;
+            });
+      } catch (RuntimeException | VirtualMachineError e) {
+        fail(parked, added, unreadable(e));
       }
-      List<Parked> left = round.stream().flatMap(poll -> evaluate(poll).stream()).toList();
       synchronized (this) {
-        parked.addAll(left);
-        waiting = parked.size();
+        waiting = parked.size() + arrivals.size();
         if (waiting == 0) {
           return;
         }
@@ -112,23 +115,35 @@ public final class LongPolls {
         world.sleep(
             Math.clamp(
                 PAUSE_FACTOR * (world.nanoTime() - startNs), MIN_PAUSE_NS, 100 * MIN_PAUSE_NS));
-        long nowNs = world.nanoTime();
         var _ =
-            changed.await(
-                Math.max(
-                    0, left.stream().mapToLong(poll -> poll.deadlineNs - nowNs).min().orElse(0)));
+            changed.await(parked.size() == 0 ? 0 : Math.max(0, parked.dueNs() - world.nanoTime()));
       } catch (InterruptedException e) {
-        failAll(e);
+        synchronized (this) {
+          fail(
+              parked,
+              takeArrivals(),
+              new AshlarException(ErrorCode.RETRY, "This master is stopping", e));
+          waiting = 0;
+        }
         return;
       }
     }
   }
 
-  private synchronized void failAll(InterruptedException cause) {
-    parked.forEach(poll ->
-        poll.reply.completeExceptionally(
-            new AshlarException(ErrorCode.RETRY, "This master is stopping", cause)));
-    parked.clear();
-    waiting = 0;
+  private synchronized List<Poll> takeArrivals() {
+    List<Poll> taken = List.copyOf(arrivals);
+    arrivals.clear();
+    return taken;
+  }
+
+  private static void fail(ParkedPolls parked, List<Poll> others, AshlarException failure) {
+    parked.failAll(failure);
+    others.forEach(poll -> poll.reply.completeExceptionally(failure));
+  }
+
+  /** For example, the store was closed. */
+  private static AshlarException unreadable(Throwable cause) {
+    return new AshlarException(
+        ErrorCode.RETRY, "The master cannot read its metadata: " + cause, cause);
   }
 }

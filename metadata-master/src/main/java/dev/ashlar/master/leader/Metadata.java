@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
@@ -41,6 +42,7 @@ public final class Metadata {
   private final World world;
   private final AtomicLong changes = new AtomicLong();
   private final LongPolls longPolls;
+  private final ContinuationDriver continuations;
   private Dated topology;
 
   private record Dated(Topology topology, long atNs) {}
@@ -50,6 +52,7 @@ public final class Metadata {
     this.replicator = replicator;
     this.store = store;
     longPolls = new LongPolls(this, world);
+    continuations = new ContinuationDriver(this);
     topology = new Dated(read(Topology::load), world.nanoTime());
   }
 
@@ -59,6 +62,10 @@ public final class Metadata {
 
   public LongPolls longPolls() {
     return longPolls;
+  }
+
+  ContinuationDriver continuations() {
+    return continuations;
   }
 
   public Replicator replicator() {
@@ -132,6 +139,15 @@ public final class Metadata {
     if (needed > FeatureLevel.INITIAL && needed > level()) {
       return CompletableFuture.completedFuture(FeatureGate.refusal(command, level()));
     }
+    return append(command)
+        .thenCompose(reply ->
+            reply.equals(Continuations.UNFINISHED)
+                ? continuations.follow(Continuations.ownerOf(command))
+                : CompletableFuture.completedFuture(reply));
+  }
+
+  /** Proposes one entry of a feature level that the cluster has. */
+  CompletableFuture<Message> append(LogCommand command) {
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
         .thenApply(reply -> {

@@ -64,7 +64,7 @@ public final class ReclaimPlanner {
 
   private Optional<Reclamation.Batch> unpinned(Tables t, long inode, List<ExtentRow> retired) {
     long[] pinned = pins.versions(inode);
-    if (pinned == null) {
+    if (pinned == null || t.isMapPinned(inode) || t.isBeingEdited(inode)) {
       return Optional.empty();
     }
     FileMap map = Objects.requireNonNull(t.fileMap(inode));
@@ -94,7 +94,7 @@ public final class ReclaimPlanner {
       }
       long inode = Keys.number(key, 0);
       long[] pinned = pins.versions(inode);
-      if (pinned != null && pinned.length == 0) {
+      if (pinned != null && pinned.length == 0 && !t.isMapPinned(inode)) {
         long rows =
             Math.clamp(Objects.requireNonNull(t.fileMap(inode)).totals().extents(), 1, budget);
         budget -= rows;

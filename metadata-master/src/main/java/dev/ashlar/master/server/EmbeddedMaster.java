@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -52,8 +53,8 @@ public final class EmbeddedMaster implements AutoCloseable {
   }
 
   /** What a log applies its commands with. */
-  public static LogApplier applier() {
-    return new StateApplier();
+  public static LogApplier applier(MetadataState state) {
+    return new StateApplier(state);
   }
 
   /** A command that carries nothing but time. */

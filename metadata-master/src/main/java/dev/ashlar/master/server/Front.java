@@ -279,6 +279,7 @@ final class Front implements RpcHandler {
           JournalCommand.OpenJournal _,
           PosixCommand.CommitSmallFiles _,
           ExtentCommand.SetFilePolicy _,
+          ExtentCommand.Relocate _,
           ExtentCommand.CommitExtents _ ->
           run(
               r,

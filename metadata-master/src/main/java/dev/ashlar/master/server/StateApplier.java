@@ -9,7 +9,15 @@ import dev.ashlar.protocol.message.RecordCodec;
 
 /** Log entries to the state machine and its replies back, as bytes. */
 final class StateApplier implements LogApplier {
-  private final MetadataState state = new MetadataState();
+  private final MetadataState state;
+
+  StateApplier() {
+    this(new MetadataState());
+  }
+
+  StateApplier(MetadataState state) {
+    this.state = state;
+  }
 
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.extent.Reclamation;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 
@@ -25,4 +26,8 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   /** Drops a bounded number of extents of deleted files that no reader has pinned. */
   @Tag(1004)
   record PurgeFiles(long[] inodes) implements ContentLogCommand {}
+
+  /** Does the next step of a command's continuations; see {@link Continuations}. */
+  @Tag(3000)
+  record Continue(Continuation.Owner owner) implements ContentLogCommand {}
 }

@@ -20,6 +20,7 @@ import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
@@ -29,6 +30,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 
 /**
  * The state machine: decides one command after the other and writes the effects. Deterministic: the
@@ -36,6 +38,17 @@ import java.util.function.BiConsumer;
  * thread only.
  */
 public final class MetadataState {
+  private final int budget;
+
+  public MetadataState() {
+    this(Changes.ENTRY_BUDGET);
+  }
+
+  /** All masters of a cluster must have the same {@link Changes#budget}. Tests use a small one. */
+  public MetadataState(int budget) {
+    this.budget = budget;
+  }
+
   /**
    * @param timeNs of the batch; less than an earlier command's counts as that
    * @return MasterReply or ErrorReply; the places in it have disks but no addresses and no valid
@@ -44,10 +57,17 @@ public final class MetadataState {
    *     transaction must not be committed
    */
   public Message apply(WriteTxn txn, LogCommand command, long timeNs) {
+    Supplier<Changes> begin =
+        () -> {
+          Changes changes = new Changes(txn, timeNs, budget);
+          changes.owner(Continuations.ownerOf(command));
+          return changes;
+        };
     return switch (command) {
-      case ClientCommand c -> Sessions.apply(txn, c, null, timeNs);
-      case AccessCommand.Authenticated a -> Sessions.apply(txn, a.command(), a.caller(), timeNs);
-      default -> decide(txn, timeNs, changes -> own(changes, command));
+      case ClientCommand c -> Sessions.apply(new Tables(txn), c, null, begin);
+      case AccessCommand.Authenticated a ->
+          Sessions.apply(new Tables(txn), a.command(), a.caller(), begin);
+      default -> decide(begin, changes -> own(changes, command));
     };
   }
 
@@ -58,28 +78,28 @@ public final class MetadataState {
   }
 
   /** Runs a decision; a refusal leaves nothing behind but the time. */
-  static Message decide(WriteTxn txn, long timeNs, Decision decision) {
-    return decide(txn, timeNs, decision, (changes, reply) -> {});
+  static Message decide(Supplier<Changes> begin, Decision decision) {
+    return decide(begin, decision, (changes, reply) -> {});
   }
 
   /**
    * @param after what is written in any case, a refusal or not
    */
   static Message decide(
-      WriteTxn txn, long timeNs, Decision decision, BiConsumer<Changes, Message> after) {
-    Changes changes = new Changes(txn, timeNs);
+      Supplier<Changes> begin, Decision decision, BiConsumer<Changes, Message> after) {
+    Changes changes = begin.get();
     Message reply;
     try {
       reply = decision.on(changes);
     } catch (Refusal refusal) {
       changes.rollBack();
-      changes = new Changes(txn, timeNs);
+      changes = begin.get();
       reply = refusal.reply();
     }
     changes.accept();
     after.accept(changes, reply);
     changes.flush();
-    return reply;
+    return changes.isUnfinished() ? Continuations.UNFINISHED : reply;
   }
 
   /** A client's command, once it is known to be new. */
@@ -140,6 +160,9 @@ public final class MetadataState {
       }
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
+      case ContentLogCommand.Continue _ -> {
+        return Continuations.step(c);
+      }
       case JournalLogCommand m -> {
         return new JournalCommands(c).apply(m);
       }

@@ -7,13 +7,13 @@ import dev.ashlar.master.state.content.Contents;
 import dev.ashlar.master.state.content.Leases;
 import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
@@ -22,22 +22,26 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Exactly once: the reply to (client, seq) is stored in the same transaction as the effect, until
  * the client says that it has it. A repeated command gets the stored reply. RETRY is not stored,
- * since it says that nothing was decided.
+ * since it says that nothing was decided. While a command has {@link Continuations}, its stored
+ * reply is provisional and withheld.
  */
 final class Sessions {
   /** How far a client may run ahead of its oldest unanswered command. */
   static final long MAX_AHEAD = 65_536;
 
+  private static final int MAX_FORGOTTEN = 256;
+
   private Sessions() {}
 
   /** The caller is null in a cluster without credentials. */
-  static Message apply(WriteTxn txn, ClientCommand c, @Nullable Caller caller, long timeNs) {
-    Tables tables = new Tables(txn);
+  static Message apply(
+      Tables tables, ClientCommand c, @Nullable Caller caller, Supplier<Changes> begin) {
     ErrorReply foreign = caller == null ? null : SessionOwners.refusal(tables, caller, c.client());
     if (foreign != null) {
       return foreign;
@@ -45,12 +49,14 @@ final class Sessions {
     SessionRow session = tables.session(c.client());
     boolean opening = c.command() instanceof Command.OpenSession;
     if (session == null && !opening) {
-      return withoutSession(txn, c, timeNs);
+      return withoutSession(c, begin);
     }
     if (session != null) {
       byte[] stored = tables.bytes(Table.REPLIES.key(c.client(), c.seq()));
       if (stored != null) {
-        return Encoding.decodeMessage(stored);
+        return Continuations.anyOf(tables, Continuations.ownerOf(c))
+            ? Continuations.UNFINISHED
+            : Encoding.decodeMessage(stored);
       }
     }
     ErrorReply wrong = check(c, session);
@@ -58,8 +64,7 @@ final class Sessions {
       return wrong;
     }
     return MetadataState.decide(
-        txn,
-        timeNs,
+        begin,
         changes ->
             c.noSpace().isEmpty()
                 ? execute(changes, c, caller)
@@ -82,8 +87,8 @@ final class Sessions {
             .apply(c.command(), permitted -> MetadataState.client(changes, c.client(), permitted));
   }
 
-  private static Message withoutSession(WriteTxn txn, ClientCommand c, long timeNs) {
-    MetadataState.decide(txn, timeNs, _ -> new MasterReply.Done());
+  private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {
+    MetadataState.decide(begin, _ -> new MasterReply.Done());
     if (c.command() instanceof Command.CloseSession) {
       return new MasterReply.Done(); // a repeated close: it is closed
     }
@@ -141,9 +146,15 @@ final class Sessions {
     }
   }
 
+  /** Replies beyond the limit are deleted by later commands, or with the session. */
   private static void forget(Changes c, long client, long below) {
+    int limit = c.isBounded() ? MAX_FORGOTTEN : Integer.MAX_VALUE;
     List<byte[]> gone = new ArrayList<>();
-    c.visitKeys(Table.REPLIES.key(client), Table.REPLIES.key(client, below), gone::add);
+    byte[] prefix = Table.REPLIES.key(client);
+    c.scan(
+        prefix,
+        prefix,
+        (key, _) -> Keys.number(key, 1) < below && gone.add(key) && gone.size() < limit);
     gone.forEach(c::delete);
   }
 
@@ -159,14 +170,17 @@ final class Sessions {
     }
   }
 
+  static void closeLeasesOf(Changes c, long client) {
+    if (!c.forEachKey(
+        Table.CLIENT_LEASES.key(client), key -> closeLeases(c, new long[] {Keys.number(key, 1)}))) {
+      c.cleanUpLater(new Continuation.CloseLeases(client));
+    }
+  }
+
   static void expire(Changes c, long[] clients) {
     for (long client : clients) {
-      long[] epochs =
-          c.keys(Table.CLIENT_LEASES.key(client), Integer.MAX_VALUE).stream()
-              .mapToLong(k -> Keys.number(k, 1))
-              .toArray();
-      closeLeases(c, epochs);
-      c.keys(Table.REPLIES.key(client), Integer.MAX_VALUE).forEach(c::delete);
+      closeLeasesOf(c, client);
+      c.deleteAll(Table.REPLIES.key(client));
       c.delete(Table.SESSIONS.key(client));
       c.delete(Table.SESSION_OWNERS.key(client));
     }

@@ -8,8 +8,10 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -24,6 +26,8 @@ import dev.ashlar.protocol.message.ExtentReply.Extent;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.MasterReply;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -36,17 +40,21 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Random histories that start at level 1 and migrate, against an array per file version. */
 final class ExtentHistoryTest {
   private static final int STEPS = 300;
   private static final int UPGRADE_STEP = 50;
+  private static final long OTHER_CLIENT = 2;
+  private static final int BUDGET = 4;
 
   private final ExtentWorld x = new ExtentWorld(new MemoryStore());
   private final World w = x.w;
   private final List<File> files = new ArrayList<>();
   private final List<Version> history = new ArrayList<>();
   private final List<Version> pinned = new ArrayList<>();
+  private List<Version> published = List.of();
   private final Map<Pin, Boolean> seenAsSlice = new HashMap<>();
   private final Deque<Runnable> delayed = new ArrayDeque<>();
   private Random random;
@@ -89,20 +97,75 @@ final class ExtentHistoryTest {
   @ParameterizedTest
   @MethodSource("seeds")
   void everyVersionReadsAsItWasWritten(long seed) {
+    run(seed, x::upgrade);
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void stepwiseChangesAreInvisibleUntilTheyEnd(long seed) {
+    w.betweenSteps = this::disturb;
+    run(seed, () -> x.upgradeToSteps(BUDGET));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {FeatureLevel.JOURNAL, FeatureLevel.STEPWISE})
+  void recordedEntriesGiveTheirRecordedResults(int level) throws Exception {
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write()) {
+      RecordedLog.replay(level, new MetadataState(BUDGET), txn);
+    }
+  }
+
+  /** Records the log of a level, given with the file name. That of a released level is final. */
+  public static void main(String[] args) throws IOException {
+    ExtentHistoryTest test = new ExtentHistoryTest();
+    test.w.state = new MetadataState(BUDGET);
+    test.run(0, () -> test.w.apply(new ContentLogCommand.RaiseLevel(Integer.parseInt(args[0]))));
+    RecordedLog.write(Path.of(args[1]), test.w.state, test.w.log);
+  }
+
+  /** Reads all published versions, and lets reclamation and relocation run in between. */
+  private void disturb() {
+    Runnable self = w.betweenSteps;
+    w.betweenSteps = () -> {};
+    x.checkTables();
+    published.forEach(this::checkRead);
+    pinned.stream().filter(v -> v.content.length > 0).forEach(this::checkRead);
+    if (random.nextInt(4) == 0) {
+      w.nowNs += ExtentWorld.TERM_NS;
+      pinned.forEach(v -> x.pins.pin(v.pin.inode(), v.pin.version()));
+      x.planReclaim().forEach(c -> World.done(w.apply(c)));
+    }
+    if (random.nextInt(4) == 0) {
+      // Another session, so that the unfinished command stays unacknowledged.
+
+      w.session = OTHER_CLIENT;
+      x.ask(Relocated.class, x.compact(any(files).inode, random.nextInt(3)));
+      w.session = World.CLIENT;
+    }
+    w.betweenSteps = self;
+  }
+
+  private void run(long seed, Runnable upgrade) {
+    w.open(OTHER_CLIENT);
     random = new Random(seed);
     for (int step = 0; step < STEPS; step++) {
       if (step == UPGRADE_STEP) {
-        x.upgrade();
+        upgrade.run();
       }
       if (files.size() < 5) {
         create();
       }
       File file = any(files);
+      published = files.stream().map(File::version).toList();
       act(file, random.nextInt(step < UPGRADE_STEP ? 5 : 20));
       check();
     }
     List.copyOf(files).forEach(this::unlink);
+    w.betweenSteps = () -> {};
     World.done(w.ask(new Command.CloseSession()));
+    World.done(w.client(OTHER_CLIENT, new Command.CloseSession()));
+    w.settle();
     x.reclaim();
     x.checkTables();
     for (Table table :
@@ -113,6 +176,8 @@ final class ExtentHistoryTest {
             Table.FILE_CANDIDATES,
             Table.CHUNK_CANDIDATES,
             Table.PACK_NUMBERS,
+            Table.EDITED_FILES,
+            Table.PINNED_MAPS,
             Table.WRITER_POLICIES)) {
       assertEquals(0, w.rows(table.key()), table + " leaks rows");
     }
@@ -255,6 +320,7 @@ final class ExtentHistoryTest {
   }
 
   private void check() {
+    w.settle();
     x.checkTables();
     for (File file : files) {
       Version version = file.version();

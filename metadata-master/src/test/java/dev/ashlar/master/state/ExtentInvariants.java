@@ -71,7 +71,9 @@ final class ExtentInvariants {
       end = f.row().end();
       bytes.merge(t.policyOf(f.row().group()), f.row().length(), Long::sum);
     }
-    assertTrue(file == null || end <= file.attr().size(), "extent past the end of its file");
+    assertTrue(
+        file == null || t.isBeingEdited(inode) || end <= file.attr().size(),
+        "extent past the end of its file");
     assertEquals(extents.size(), map.totals().extents());
     assertEquals(seams, map.totals().seams());
     assertEquals(

@@ -68,6 +68,11 @@ final class ExtentWorld implements AutoCloseable {
     World.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS)));
   }
 
+  void upgradeToSteps(int budget) {
+    w.state = new MetadataState(budget);
+    World.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.STEPWISE)));
+  }
+
   List<LogCommand> planReclaim() {
     return w.tables(planner::plan);
   }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.posix.ChangeReader;
 import dev.ashlar.master.state.posix.PosixQueries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
@@ -75,7 +76,7 @@ class PosixStateTest {
   }
 
   private MasterReply poll(PosixRequest request) {
-    return w.tables(t -> PosixQueries.evaluate(t, request)).reply();
+    return w.tables(t -> PosixQueries.evaluate(t, new ChangeReader(), request)).reply();
   }
 
   private long epochOf(long lease) {

@@ -5,12 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
+import dev.ashlar.master.store.CountingTxn;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -37,10 +39,23 @@ final class World implements AutoCloseable {
       (chunk, version, rights, epoch, group) ->
           new BlockToken(chunk, version, rights, epoch, group, 1, 1, new byte[] {1});
 
+  record Entry(LogCommand command, long timeNs) {}
+
+  final List<Entry> log = new ArrayList<>();
   final KeyValueStore store;
   final Policy policy;
   long nowNs = 1_000_000_000L;
-  private final MetadataState state = new MetadataState();
+
+  /** The client that {@link #ask} speaks for. */
+  long session = CLIENT;
+
+  /** The most rows that one entry has touched. */
+  long maxRows;
+
+  /** Runs before each further entry of a command that takes several. */
+  Runnable betweenSteps = () -> {};
+
+  MetadataState state = new MetadataState();
   private final Map<Long, Long> sequences = new HashMap<>();
   private long index;
 
@@ -82,9 +97,29 @@ final class World implements AutoCloseable {
     return topology().groups().lastKey();
   }
 
+  /** Applies a command to its end, as the leader does. */
   Message apply(LogCommand command) {
-    try (WriteTxn txn = store.write()) {
+    Message reply = step(command);
+    while (reply.equals(Continuations.UNFINISHED)) {
+      betweenSteps.run();
+      reply = step(new ContentLogCommand.Continue(Continuations.ownerOf(command)));
+    }
+    return reply;
+  }
+
+  /** Finishes all continuations. */
+  void settle() {
+    while (rows(Keys.Table.CONTINUATIONS.key()) > 0) {
+      apply(new ContentLogCommand.Continue(tables(t -> Continuations.owners(t, 1)).getFirst()));
+    }
+  }
+
+  /** Applies one entry. */
+  Message step(LogCommand command) {
+    try (CountingTxn txn = new CountingTxn(store.write())) {
       Message reply = state.apply(txn, command, nowNs);
+      log.add(new Entry(command, nowNs));
+      maxRows = Math.max(maxRows, txn.rows());
       txn.setApplied(new Applied(1, ++index));
       txn.commit();
       return reply;
@@ -95,13 +130,17 @@ final class World implements AutoCloseable {
     done(client(client, new Command.OpenSession("test")));
   }
 
-  Message client(long client, Command command) {
+  ClientCommand numbered(long client, Command command) {
     long seq = sequences.merge(client, 1L, Long::sum);
-    return apply(new ClientCommand(client, seq, seq, command));
+    return new ClientCommand(client, seq, seq, command);
+  }
+
+  Message client(long client, Command command) {
+    return apply(numbered(client, command));
   }
 
   Message ask(Command command) {
-    return client(CLIENT, command);
+    return client(session, command);
   }
 
   static void done(Message reply) {

@@ -9,4 +9,7 @@ import dev.ashlar.protocol.ErrorCode;
  *     host:port, or empty
  */
 @Tag(1)
-public record ErrorReply(ErrorCode code, String detail) implements Message {}
+public record ErrorReply(ErrorCode code, String detail) implements Message {
+  /** Starts the detail of a RETRY while the masters work through a large command in steps. */
+  public static final String IN_PROGRESS = "A large change is being applied";
+}

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import org.jspecify.annotations.Nullable;
+
 /** Long polls: the leader answers when there is news, or else after {@link #waitMs}. */
 public sealed interface PosixRequest extends MasterRequest.Posix {
   int waitMs();
@@ -27,15 +29,31 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * Waits for changes of an inode and its entries. Answered by {@link PosixReply.ChangePage}.
    *
    * @param exceptClient a session whose changes are left out, or 0
+   * @param files if not null, only changes of these inodes, which are sorted. Masters of 0.3.0
+   *     ignore this
    */
   @Tag(1613)
-  record ReadChanges(long position, long inode, boolean recursive, long exceptClient, int waitMs)
+  record ReadChanges(
+      long position,
+      long inode,
+      boolean recursive,
+      long exceptClient,
+      int waitMs,
+      long @Nullable [] files)
       implements PosixRequest {
     /** The position of the next change. */
     public static final long NOW = -1;
 
+    /** The most {@link #files}. */
+    public static final int MAX_FILES = 4_096;
+
+    public ReadChanges(
+        long position, long inode, boolean recursive, long exceptClient, int waitMs) {
+      this(position, inode, recursive, exceptClient, waitMs, null);
+    }
+
     public ReadChanges from(long next) {
-      return new ReadChanges(next, inode, recursive, exceptClient, waitMs);
+      return new ReadChanges(next, inode, recursive, exceptClient, waitMs, files);
     }
   }
 }

@@ -80,6 +80,11 @@ public final class OpenFileTable {
     return Optional.ofNullable(files.get(inode)).map(Used::file);
   }
 
+  /** Sorted. A file is listed before its open reads anything. */
+  public synchronized long[] inodes() {
+    return files.keySet().stream().mapToLong(inode -> inode).sorted().toArray();
+  }
+
   public synchronized boolean isEmpty() {
     return files.isEmpty();
   }

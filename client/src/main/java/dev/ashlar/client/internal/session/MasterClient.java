@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -272,7 +273,7 @@ public final class MasterClient implements AutoCloseable {
 
   /** One request on its way from master to master. */
   private final class Attempts {
-    private final long startNs = world.nanoTime();
+    private long startNs = world.nanoTime();
     private final Duration limit;
     private final boolean closing;
     private final Backoff backoff = new Backoff(world.random());
@@ -397,6 +398,9 @@ public final class MasterClient implements AutoCloseable {
               yield true;
             }
             case RETRY -> {
+              if (!closing && String.valueOf(e.getMessage()).startsWith(ErrorReply.IN_PROGRESS)) {
+                startNs = world.nanoTime(); // the deadline is for masters that make no progress
+              }
               sent++;
               yield true;
             }

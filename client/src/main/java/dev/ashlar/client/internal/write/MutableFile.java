@@ -545,7 +545,9 @@ public final class MutableFile implements WritableFile {
     }
   }
 
-  public Attr cloneRange(long source, long sourceOffset, long offset, long length)
+  /** See {@link ExtentCommand.CloneRange}. */
+  public ExtentReply.Cloned cloneRange(
+      long source, long sourceOffset, long offset, long length, boolean atomic)
       throws AshlarException {
     checkSize(offset, length);
 
@@ -554,27 +556,31 @@ public final class MutableFile implements WritableFile {
       if (needsCommit(pending.sequence())) {
         publish(snapshot(), modifiedClock.getAsLong(), Command.Link.NONE, false);
       }
+      long cloned = 0;
       if (length > 0) {
-        submitClone(
-            new ExtentCommand.CloneRange(
-                lease.inode(),
-                lease.epoch(),
-                offset,
-                source,
-                ExtentCommand.LATEST,
-                sourceOffset,
-                length,
-                true));
+        cloned =
+            submitClone(
+                new ExtentCommand.CloneRange(
+                    lease.inode(),
+                    lease.epoch(),
+                    offset,
+                    source,
+                    ExtentCommand.LATEST,
+                    sourceOffset,
+                    length,
+                    atomic));
       }
-      return attr();
+      return new ExtentReply.Cloned(attr(), cloned);
     }
   }
 
-  private void submitClone(ExtentCommand.CloneRange command) throws AshlarException {
+  private long submitClone(ExtentCommand.CloneRange command) throws AshlarException {
     reader.suspend(true);
     try {
-      publisher.reload(services.masters().submit(command, ExtentReply.Cloned.class).attr());
+      ExtentReply.Cloned cloned = services.masters().submit(command, ExtentReply.Cloned.class);
+      publisher.reload(cloned.attr());
       pending.adoptSize(attr().size());
+      return cloned.length();
     } catch (Throwable e) {
       if (!(e instanceof AshlarException known) || Publisher.outcomeUnknown(known)) {
         failure = e;

@@ -143,6 +143,11 @@ public final class CommandGuard {
     attributes.clearSetId(inode);
   }
 
+  /** Refuses unless the caller may give a file this name. */
+  public void checkLink(Command.Link link) {
+    entries.link(link);
+  }
+
   private void requireOpenable(long inode) {
     if (!permissions.allows(inode, Mode.WRITE)) {
       permissions.requireRead(inode);

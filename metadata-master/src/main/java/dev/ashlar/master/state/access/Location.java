@@ -23,6 +23,7 @@ record Location(String path, List<Mode> gates) {
   static Location of(Tables t, InodeRow inode) {
     List<InodeRow> upwards = new ArrayList<>(List.of(inode));
     while (upwards.getLast().parent() != 0) {
+      Inodes.requireDepth(t, upwards.size() - 1);
       upwards.add(Inodes.existing(t, upwards.getLast().parent()));
     }
     Location location = ROOT;

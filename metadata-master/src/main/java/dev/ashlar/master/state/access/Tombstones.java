@@ -2,6 +2,7 @@ package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.Attr;
@@ -23,7 +24,12 @@ public final class Tombstones {
     if (c.caller() != null
         && attr.type() == FileType.FILE
         && (attr.size() > 0 || c.fileMap(attr.inode()) != null)) {
-      c.put(Table.TOMBSTONES.key(attr.inode()), new Tombstone(Location.of(c, file), Mode.of(attr)));
+      try {
+        c.put(
+            Table.TOMBSTONES.key(attr.inode()), new Tombstone(Location.of(c, file), Mode.of(attr)));
+      } catch (Refusal tooDeep) {
+        // Deletion must always work, and restricted callers cannot have opened such a file.
+      }
     }
   }
 

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.namespace.Names;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -59,6 +60,10 @@ public final class Commits {
     InodeRow file = Inodes.file(c, m.inode());
     Policy policy = Leases.writerPolicy(c, file.attr());
     Contents.validSize(m.size(), policy);
+    if (c.isBounded() && StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m, policy))) {
+      checkName(file, m.link(), m.release());
+      return new MasterReply.Done();
+    }
     List<Accepted> accepted = check(m, policy);
     checkName(file, m.link(), m.release());
 
@@ -155,8 +160,19 @@ public final class Commits {
     return accept(policy, chunk, staged, old);
   }
 
+  /** Like {@link #check}, for a new chunk in a slot, which has any policy and no file offset. */
+  Accepted checkNew(long inode, long epoch, CommittedChunk chunk) {
+    StagedRow staged = c.staged(inode, chunk.index());
+    if (staged == null || staged.base() != 0) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "Chunk " + chunk.index() + " is not staged as a new chunk: allocate it again");
+    }
+    return check(inode, epoch, Long.MAX_VALUE, Policies.of(c.policyOf(staged.group())), chunk);
+  }
+
   /** What is wrong without knowing any state. */
-  private static void shape(long size, Policy policy, CommittedChunk chunk) {
+  static void shape(long size, Policy policy, CommittedChunk chunk) {
     long all = Chunks.all(policy);
     String which = "Chunk " + chunk.index() + ": ";
     if (chunk.index() < 0 || chunk.length() < 1 || chunk.length() > policy.chunkBytes()) {

@@ -6,10 +6,14 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import java.util.List;
 
 /** The content of files as a whole: cutting, deleting, letting go. */
 public final class Contents {
@@ -51,13 +55,22 @@ public final class Contents {
    */
   void resize(InodeRow file, long size, long modifiedNs) {
     Attr attr = file.attr();
-    long first = size / Leases.writerPolicy(c, attr).chunkBytes();
-    if (size < attr.size() && first <= Integer.MAX_VALUE) {
-      leases.dropStaged(attr.inode(), (int) first);
-    }
+    stagedPastEnd(c, attr, size, Integer.MAX_VALUE).forEach(leases::dropStaged);
     c.accept();
     format().resize(attr, size);
     c.putAttr(file, Inodes.content(attr, size, modifiedNs, c.nowNs()));
+  }
+
+  /** Up to {@code limit} of the staged chunks that {@link #resize} drops. */
+  static List<Found<StagedRow>> stagedPastEnd(Tables t, Attr file, long size, int limit) {
+    long first = size / Leases.writerPolicy(t, file).chunkBytes();
+    return size < file.size() && first <= Integer.MAX_VALUE
+        ? t.page(
+            StagedRow.class,
+            Table.STAGED.key(file.inode()),
+            Table.STAGED.key(file.inode(), first),
+            limit)
+        : List.of();
   }
 
   /** Drops more chunks of a large file that was deleted at level 1. */
@@ -74,9 +87,7 @@ public final class Contents {
       case FILE, PACK -> format().delete(row.attr());
       case DIRECTORY, SYMLINK -> {}
     }
-    for (byte[] key : c.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE)) {
-      c.delete(key);
-    }
+    c.deleteAll(Table.XATTRS.key(inode));
     c.removeInode(inode);
   }
 

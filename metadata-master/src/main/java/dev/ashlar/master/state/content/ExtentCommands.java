@@ -1,22 +1,23 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.JournalLogCommand;
+import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
-import dev.ashlar.master.state.extent.Migration;
 import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
@@ -33,7 +34,6 @@ import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentCommand.Relocate;
 import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.ExtentCommand.StageEdits;
-import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.MasterReply;
@@ -44,13 +44,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.IntToLongFunction;
 
 /** Validates and applies {@link ExtentCommand}s. */
 public final class ExtentCommands {
   private static final int MAX_PARTS = 256;
-
-  /** Extents in one step of a clone that need not be atomic. */
-  private static final int CLONE_STEP = 2_048;
 
   private final Changes c;
   private final Leases leases;
@@ -70,14 +68,17 @@ public final class ExtentCommands {
       case AllocateChunks m -> allocate(client, m);
       case StageEdits m -> stageEdits(client, m);
       case CommitExtents m -> commit(client, m);
-      case CloneRange m -> cloneRange(client, m);
+      case CloneRange m -> new Cloning(c, m).apply(client);
       case Relocate m -> relocate(client, m);
       case SetFilePolicy m -> setPolicy(m);
     };
   }
 
   private MasterReply allocate(long client, AllocateChunks m) {
-    leases.require(m.inode(), m.epoch(), client);
+    leases.requireHeld(m.inode(), m.epoch(), client);
+    if (c.isBounded()) {
+      requireCount(m.discardSlots().length, ExtentCommand.MAX_CHUNKS, "discarded chunks");
+    }
     for (int slot : m.discardSlots()) {
       StagedRow staged = c.staged(m.inode(), slot);
       if (staged != null) {
@@ -110,6 +111,11 @@ public final class ExtentCommands {
     requireVersion(file.attr(), m.baseVersion());
     requireSize(file.attr(), m.size());
     commits.checkName(file, m.link(), m.release());
+    requireCount(m.parts(), MAX_PARTS, "parts of a commit");
+    requireCommandSize(m.chunks(), m.edits());
+    if (StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m))) {
+      return new MasterReply.Done();
+    }
     PendingEdits all = takeParts(m);
     Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), all.chunks());
     requireEdits(all.edits(), chunks);
@@ -133,12 +139,21 @@ public final class ExtentCommands {
   }
 
   private static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
-    for (Edit edit : edits) {
-      requireRange(edit.offset(), edit.length());
-      if (edit.slot() != Edit.HOLE) {
-        requireInside(chunks, edit.slot(), edit.chunkOffset(), edit.length());
-      }
+    edits.forEach(edit -> requireEdit(edit, lengths(chunks)));
+  }
+
+  static void requireEdit(Edit edit, IntToLongFunction chunkLengths) {
+    requireRange(edit.offset(), edit.length());
+    if (edit.slot() != Edit.HOLE) {
+      requireInside(chunkLengths, edit.slot(), edit.chunkOffset(), edit.length());
     }
+  }
+
+  private static IntToLongFunction lengths(Map<Integer, ChunkRow> chunks) {
+    return slot -> {
+      ChunkRow chunk = chunks.get(slot);
+      return chunk == null ? 0 : chunk.storedLength();
+    };
   }
 
   private void applyEdits(Attr file, List<Edit> edits, Map<Integer, ChunkRow> chunks, long size) {
@@ -161,7 +176,8 @@ public final class ExtentCommands {
     requireCount(m.files().size(), Command.CommitPack.MAX_FILES, "files in one pack");
     Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), List.of(m.chunk()));
     m.files()
-        .forEach(file -> requireInside(chunks, m.chunk().index(), file.offset(), file.length()));
+        .forEach(file ->
+            requireInside(lengths(chunks), m.chunk().index(), file.offset(), file.length()));
     List<ChunkPlace> next = stage(m.inode(), m.epoch(), m.next());
     c.accept();
     ChunkRow chunk = Objects.requireNonNull(chunks.get(m.chunk().index()));
@@ -184,26 +200,31 @@ public final class ExtentCommands {
     leases.require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
     commits.checkName(file, Command.Link.NONE, m.release());
+    Attr next = Inodes.content(file.attr(), m.length(), m.modifiedNs(), c.nowNs());
+    FileMap map = c.fileMap(m.inode());
+    boolean simple =
+        map == null
+            ? file.attr().size() == 0
+            : map.totals().extents() <= 1 && map.totals().bytes() == file.attr().size();
+    if (!simple && !ContentChanges.tryReserve(c, file.attr(), ContentChanges.of(m))) {
+      long holder = ChunkHolder.create(c);
+      ChunkHolder.add(c, holder, 0, chunk);
+      StepwiseEdit.start(c, ContentChanges.of(m), holder, ChunkHolder.VERSION);
+      return next; // this edit cannot fail, and the reply waits for it
+    }
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(0, file.attr().size());
     editor.write(ExtentRow.of(0, m.length(), chunk, m.offset()));
-    c.putAttr(file, Inodes.content(file.attr(), m.length(), m.modifiedNs(), c.nowNs()));
+    c.putAttr(file, next);
     return commits.finish(m.inode(), Command.Link.NONE, m.release());
   }
 
   private PendingEdits takeParts(CommitExtents m) {
-    requireCount(m.parts(), MAX_PARTS, "parts of a commit");
-    requireCommandSize(m.chunks(), m.edits());
     List<CommittedChunk> chunks = new ArrayList<>();
     List<Edit> edits = new ArrayList<>();
     for (int i = 0; i <= m.parts(); i++) {
       PendingEdits part =
-          i == m.parts()
-              ? new PendingEdits(m.chunks(), m.edits())
-              : c.get(PendingEdits.class, Table.PENDING_EDITS.key(m.inode(), i));
-      if (part == null) {
-        throw new Refusal(ErrorCode.INVALID, "Part " + i + " of the commit was not sent");
-      }
+          i == m.parts() ? new PendingEdits(m.chunks(), m.edits()) : part(c, m.inode(), i);
       chunks.addAll(part.chunks());
       edits.addAll(part.edits());
       requireCount(
@@ -215,6 +236,14 @@ public final class ExtentCommands {
     return new PendingEdits(chunks, edits);
   }
 
+  static PendingEdits part(Tables t, long inode, int number) {
+    PendingEdits part = t.get(PendingEdits.class, Table.PENDING_EDITS.key(inode, number));
+    if (part == null) {
+      throw new Refusal(ErrorCode.INVALID, "Part " + number + " of the commit was not sent");
+    }
+    return part;
+  }
+
   /** Turns staged chunks into committed ones, and returns them by slot. */
   private Map<Integer, ChunkRow> commitChunks(long inode, long epoch, List<CommittedChunk> chunks) {
     Map<Integer, ChunkRow> bySlot = new HashMap<>();
@@ -222,77 +251,21 @@ public final class ExtentCommands {
       if (bySlot.containsKey(chunk.index())) {
         throw new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + " is listed twice");
       }
-      StagedRow staged = c.staged(inode, chunk.index());
-      if (staged == null || staged.base() != 0) {
-        throw new Refusal(
-            ErrorCode.CONFLICT,
-            "Chunk " + chunk.index() + " is not staged as a new chunk: allocate it again");
-      }
-      ChunkRow row =
-          commits
-              .check(inode, epoch, Long.MAX_VALUE, Policies.of(c.policyOf(staged.group())), chunk)
-              .row();
-      c.removeStaged(inode, chunk.index(), staged);
-      c.addChunk(ChunkEntry.unreferenced(inode, row));
-      bySlot.put(chunk.index(), row);
+      Commits.Accepted accepted = commits.checkNew(inode, epoch, chunk);
+      c.removeStaged(inode, chunk.index(), accepted.staged());
+      c.addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
+      bySlot.put(chunk.index(), accepted.row());
     }
     return bySlot;
-  }
-
-  private MasterReply cloneRange(long client, CloneRange m) {
-    leases.require(m.inode(), m.epoch(), client);
-    InodeRow file = Inodes.file(c, m.inode());
-    requireRange(m.offset(), m.length());
-    requireRange(m.sourceOffset(), m.length());
-    requireSize(file.attr(), m.offset() + m.length());
-    ExtentView.Page page = sourceExtents(m);
-    long length = page.end() - m.sourceOffset();
-    if (length == 0) {
-      return new Cloned(file.attr(), 0);
-    }
-    c.accept();
-    new Migration(c).range(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
-    ExtentEditor editor = ExtentEditor.next(c, file.attr());
-    editor.punch(m.offset(), m.offset() + length);
-    for (ExtentRow extent : page.extents()) {
-      c.putChunkEntry(c.entryOf(extent).asCloned());
-      editor.write(
-          extent.withRange(extent.offset() - m.sourceOffset() + m.offset(), extent.length()));
-    }
-    Attr attr =
-        Inodes.content(
-            file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
-    c.putAttr(file, attr);
-    return new Cloned(attr, length);
-  }
-
-  private ExtentView.Page sourceExtents(CloneRange m) {
-    ExtentView view = new ExtentView(c);
-    long version = view.readable(m.source(), m.sourceVersion());
-    long end = m.sourceOffset() + m.length();
-    ExtentView.Page page =
-        view.page(
-            m.source(),
-            version,
-            m.sourceOffset(),
-            end,
-            m.atomic() ? ExtentCommand.MAX_ATOMIC_EDITS : CLONE_STEP);
-    if (m.atomic() && page.end() < end) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          Inodes.path(c, m.source())
-              + ": the range has more than "
-              + ExtentCommand.MAX_ATOMIC_EDITS
-              + " extents: clone it in smaller ranges");
-    }
-    return page;
   }
 
   private MasterReply relocate(long client, Relocate m) {
     leases.require(m.inode(), m.epoch(), client);
     requireCommandSize(m.chunks(), m.moves());
     Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), m.chunks());
-    m.moves().forEach(move -> requireInside(chunks, move.slot(), move.toOffset(), move.length()));
+    m.moves()
+        .forEach(
+            move -> requireInside(lengths(chunks), move.slot(), move.toOffset(), move.length()));
     return new Relocated(Relocation.apply(c, chunks, m.moves()));
   }
 
@@ -304,6 +277,7 @@ public final class ExtentCommands {
     if (policy.equals(old.policy()) || NodeType.of(old).isSpecial()) {
       return new MasterReply.AttrReply(old);
     }
+    leases.requireIdle(m.inode());
     if (c.lease(m.inode()) != null) {
       c.put(
           Table.WRITER_POLICIES.key(m.inode()),
@@ -342,13 +316,13 @@ public final class ExtentCommands {
   }
 
   /** A file may keep a size that its former policy allowed. */
-  private static void requireSize(Attr file, long size) {
+  static void requireSize(Attr file, long size) {
     if (size < 0 || size > file.size()) {
       Contents.validSize(size, Inodes.policy(file.policy()));
     }
   }
 
-  private static void requireRange(long offset, long length) {
+  static void requireRange(long offset, long length) {
     if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
       throw new Refusal(
           ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);
@@ -356,9 +330,8 @@ public final class ExtentCommands {
   }
 
   private static void requireInside(
-      Map<Integer, ChunkRow> chunks, int slot, long offset, long length) {
-    ChunkRow chunk = chunks.get(slot);
-    if (chunk == null || offset < 0 || length < 1 || offset > chunk.storedLength() - length) {
+      IntToLongFunction chunkLengths, int slot, long offset, long length) {
+    if (offset < 0 || length < 1 || offset > chunkLengths.applyAsLong(slot) - length) {
       throw new Refusal(
           ErrorCode.INVALID,
           "The command lists no chunk in slot "

@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Feature level 2: the commands of level 1 as edits of extent maps. */
 final class ExtentFormat implements ContentFormat {
+  /** A chunk with more references is written anew instead of being extended. */
+  private static final int MAX_EXTENDED_REFERENCES = 1_024;
+
   private final Changes c;
   private final Contents contents;
 
@@ -85,13 +88,14 @@ final class ExtentFormat implements ContentFormat {
   }
 
   /** Replaces a chunk with its longer version; returns how many of its bytes the file had. */
-  private long extend(Attr file, Commits.Accepted chunk) {
+  long extend(Attr file, Commits.Accepted chunk) {
     ChunkRow row = chunk.row();
     new Migration(c).chunk(row.group(), row.chunk());
     ExtentRow prefix = alignedExtent(c, file.inode(), chunk.index());
     if (prefix == null
         || prefix.chunk() != row.chunk()
         || prefix.length() > row.storedLength()
+        || (c.isBounded() && c.entryOf(prefix).references() > MAX_EXTENDED_REFERENCES)
         || !new ExtentView(c)
             .liveRanges(row.chunk())
             .equals(List.of(new Range(0, prefix.length())))) {

@@ -42,6 +42,9 @@ public final class Holds {
 
   record HeldFile(long inode) {}
 
+  /** Passing a lease on reads all holds of its file. */
+  private static final int MAX_PER_FILE = 16_384;
+
   private final Changes c;
   private final Leases leases;
 
@@ -67,7 +70,15 @@ public final class Holds {
   }
 
   private List<HoldRow> of(long inode) {
-    return c.all(HoldRow.class, Table.HOLDS.key(inode)).stream().map(Found::row).toList();
+    List<HoldRow> rows =
+        c.all(HoldRow.class, Table.HOLDS.key(inode)).stream().map(Found::row).toList();
+    c.spend(rows.size());
+    return rows;
+  }
+
+  /** Whether changes of the previous writer are still being applied. */
+  private boolean isSettling(long inode) {
+    return Journals.openOf(c, inode) != null || c.isBeingEdited(inode);
   }
 
   private HoldRow row(long inode, Hold hold) {
@@ -98,6 +109,14 @@ public final class Holds {
   private void register(long client, Hold hold, long inode) {
     HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (known == null) {
+      if (c.isBounded() && c.keys(Table.HOLDS.key(inode), MAX_PER_FILE).size() == MAX_PER_FILE) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE,
+            Inodes.path(c, inode)
+                + ": is open in "
+                + MAX_PER_FILE
+                + " clients already: close it elsewhere first");
+      }
       c.put(key(Table.CLIENT_HOLDS, hold), new HeldFile(inode));
       c.put(key(inode, hold), new HoldRow(hold, client, 0, 0));
     } else if (known.inode != inode) {
@@ -107,11 +126,11 @@ public final class Holds {
 
   private void requestLease(long inode, HoldRow row, LeaseWish wish) {
     LeaseRow lease = c.lease(inode);
-    if (lease == null && Journals.openOf(c, inode) != null) {
+    if (lease == null && isSettling(inode)) {
       if (wish == LeaseWish.RECALL && row.ticket == 0) {
         update(inode, row, 0, c.nextEpoch());
       }
-      return; // the lease is passed on when the journal has been folded
+      return; // the lease is passed on afterwards
     }
     if (lease == null) {
       update(inode, row, leases.open(inode, row.client), 0);
@@ -151,7 +170,7 @@ public final class Holds {
         queue.add(row);
       }
     }
-    if (!queue.isEmpty() && Journals.openOf(c, inode) == null) {
+    if (!queue.isEmpty() && !isSettling(inode)) {
       HoldRow next = Collections.min(queue, Comparator.comparingLong(HoldRow::ticket));
       long epoch = leases.open(inode, next.client);
       update(inode, next, epoch, 0);
@@ -185,9 +204,10 @@ public final class Holds {
     new Contents(c, leases).deleteIfUnused(held.inode);
   }
 
-  public void dropAll(long clientLease) {
-    for (byte[] key : c.keys(Table.CLIENT_HOLDS.key(clientLease), Integer.MAX_VALUE)) {
-      drop(new Hold(clientLease, Keys.number(key, 1)));
-    }
+  /** Drops the holds of a client lease within the budget, and returns whether none is left. */
+  public boolean dropAll(long clientLease) {
+    return c.forEachKey(
+        Table.CLIENT_HOLDS.key(clientLease),
+        key -> drop(new Hold(clientLease, Keys.number(key, 1))));
   }
 }

@@ -115,6 +115,7 @@ public final class JournalCommands {
     if (journal == null || !Journals.isOpen(c, journal)) {
       throw new Refusal(ErrorCode.CONFLICT, "Journal " + Long.toHexString(id) + " has ended");
     }
+    leases.requireIdle(journal.inode());
     return journal;
   }
 
@@ -127,8 +128,11 @@ public final class JournalCommands {
             Table.WRITER_VERSIONS.key(journal.inode()),
             new Journals.WriterVersion(Journals.writtenVersion(c, file.attr())));
       }
+      if (StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(journal, content))) {
+        return;
+      }
       extents.fold(file, journal, content);
-      ChangeLog.recordModified(c, writer, journal.inode());
+      ChangeLog.recordContent(c, writer, journal.inode(), List.of());
     }
     Journals.end(c, journal);
     if (writer == 0) {

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -105,6 +106,6 @@ public final class Journals {
   static void end(Changes c, JournalRow journal) {
     c.delete(Table.OPEN_JOURNALS.key(journal.inode));
     c.delete(Table.ORPHAN_JOURNALS.key(journal.id));
-    new Leases(c).dropStaged(journal.stagingInode, 0);
+    new Leases(c).dropStaged(new Continuation.DropStaged(journal.stagingInode, journal.epoch, 0));
   }
 }

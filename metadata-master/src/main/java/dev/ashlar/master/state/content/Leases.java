@@ -1,8 +1,10 @@
 package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -13,7 +15,7 @@ import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import java.util.List;
+import dev.ashlar.protocol.message.ErrorReply;
 
 /**
  * The right to change a file's content. At most one lease per inode; its epoch comes from one
@@ -40,6 +42,7 @@ public final class Leases {
               + held.epoch()
               + ")");
     }
+    requireIdle(inode);
     if (Journals.openOf(c, inode) != null) {
       throw new Refusal(
           ErrorCode.RETRY,
@@ -56,8 +59,20 @@ public final class Leases {
     return epoch;
   }
 
-  /** Refuses unless this client holds the lease under this epoch. */
+  /** Refuses while the next version of a file is being built in steps. */
+  void requireIdle(long inode) {
+    if (c.isBeingEdited(inode)) {
+      throw new Refusal(ErrorCode.RETRY, ErrorReply.IN_PROGRESS + " to inode " + inode);
+    }
+  }
+
+  /** Refuses unless this client holds the lease under this epoch, and the file is idle. */
   void require(long inode, long epoch, long client) {
+    requireHeld(inode, epoch, client);
+    requireIdle(inode);
+  }
+
+  void requireHeld(long inode, long epoch, long client) {
     LeaseRow held = c.lease(inode);
     if (held == null || held.epoch() != epoch || held.client() != client) {
       throw new Refusal(
@@ -79,8 +94,10 @@ public final class Leases {
     c.delete(Table.LEASES.key(inode));
     c.delete(Table.LEASE_EPOCHS.key(held.epoch()));
     c.delete(Table.CLIENT_LEASES.key(held.client(), held.epoch()));
-    dropStaged(inode, 0);
-    dropPendingEdits(inode);
+    dropStaged(new Continuation.DropStaged(inode, held.epoch(), 0));
+    if (!c.isBeingEdited(inode)) {
+      dropPendingEdits(inode);
+    }
     c.delete(Table.WRITER_POLICIES.key(inode));
     c.delete(Table.WRITER_VERSIONS.key(inode));
     new Holds(c).leaseEnded(inode);
@@ -96,16 +113,25 @@ public final class Leases {
     return Inodes.policy(known == null ? file.policy() : known.policy());
   }
 
-  /** Drops staged chunks from {@code first} on. */
-  void dropStaged(long inode, int first) {
-    List<Found<StagedRow>> staged =
-        c.page(
-            StagedRow.class,
-            Table.STAGED.key(inode),
-            Table.STAGED.key(inode, first),
-            Integer.MAX_VALUE);
-    for (Found<StagedRow> s : staged) {
-      c.dropStaged(inode, Tables.index(s.key()), s.row());
+  /** Drops the chunks that were staged under an epoch; those beyond the budget later. */
+  public void dropStaged(Continuation.DropStaged rest) {
+    byte[] from = Table.STAGED.key(rest.inode(), rest.slot());
+    int limit = (int) Math.min(Integer.MAX_VALUE, c.budget() + 1L);
+    for (Found<StagedRow> staged :
+        c.page(StagedRow.class, Table.STAGED.key(rest.inode()), from, limit)) {
+      if (c.budget() == 0) {
+        c.cleanUpLater(
+            new Continuation.DropStaged(rest.inode(), rest.epoch(), Tables.index(staged.key())));
+        return;
+      }
+      c.spend(1);
+      if (staged.row().epoch() <= rest.epoch()) { // otherwise it belongs to the next writer
+        dropStaged(staged);
+      }
     }
+  }
+
+  void dropStaged(Found<StagedRow> staged) {
+    c.dropStaged(Keys.number(staged.key(), 0), Tables.index(staged.key()), staged.row());
   }
 }

@@ -154,6 +154,9 @@ public final class Writers {
     if (m.epoch() == 0) {
       leases.requireFree(m.inode());
     }
+    if (StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m))) {
+      return new Done();
+    }
     contents.resize(file, m.size(), m.modifiedNs());
     return new AttrReply(Inodes.existing(c, m.inode()).attr());
   }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.message.Attr;
+import java.util.function.BooleanSupplier;
 
 /** Builds one new version of a file's extent map. The caller updates the inode. */
 public final class ExtentEditor {
@@ -41,8 +42,24 @@ public final class ExtentEditor {
 
   /** Makes a range a hole. */
   public void punch(long from, long to) {
+    var _ = punch(from, to, () -> true);
+  }
+
+  /** Punches as much of a migrated range as the budget allows; returns whether that was all. */
+  public boolean punchWithinBudget(long from, long to) {
+    return punch(
+        from,
+        to,
+        () -> {
+          boolean allowed = c.budget() > 0;
+          c.spend(1);
+          return allowed;
+        });
+  }
+
+  private boolean punch(long from, long to, BooleanSupplier proceed) {
     if (from >= to) {
-      return;
+      return true;
     }
     if (unmigrated) {
       new Migration(c).range(inode, from, to, Integer.MAX_VALUE);
@@ -50,6 +67,9 @@ public final class ExtentEditor {
     for (ExtentRow old = table.after(from);
         old != null && old.offset() < to;
         old = table.after(from)) {
+      if (!proceed.getAsBoolean()) {
+        return false;
+      }
       table.remove(old);
       if (old.offset() < from) {
         table.add(old.clip(0, from));
@@ -59,6 +79,7 @@ public final class ExtentEditor {
       }
       table.retire(old.clip(from, to), version);
     }
+    return true;
   }
 
   /** Replaces the range of an extent with it. */

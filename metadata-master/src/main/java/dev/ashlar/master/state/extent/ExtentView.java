@@ -29,7 +29,7 @@ import java.util.TreeMap;
 
 /** Reads extent maps. Rows in the format of level 1 appear as the extents they will migrate to. */
 public final class ExtentView {
-  private static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
+  public static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
 
   private final Tables t;
 
@@ -113,6 +113,21 @@ public final class ExtentView {
           return true;
         });
     return end[0];
+  }
+
+  /** The current, migrated extents that overlap a range, up to {@code limit}. */
+  public List<ExtentRow> current(long inode, long from, long to, int limit) {
+    List<ExtentRow> found = new ArrayList<>();
+    if (from < to && limit > 0) {
+      t.scan(
+          Table.EXTENTS.key(inode),
+          Table.EXTENTS.key(inode, from + 1),
+          (_, value) -> {
+            ExtentRow extent = Encoding.decode(ExtentRow.class, value);
+            return extent.offset() < to && found.add(extent) && found.size() < limit;
+          });
+    }
+    return found;
   }
 
   /** The slice and up to {@code limit} level-1 chunk rows that overlap a range. */

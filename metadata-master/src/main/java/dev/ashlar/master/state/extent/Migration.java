@@ -58,6 +58,7 @@ public final class Migration {
       convert(c.chunkOf(extent), inode, c.entryOf(extent).index(), 0);
       new ExtentTable(c, inode).add(extent);
     }
+    c.spend(extents.size());
     return slices + extents.size();
   }
 
@@ -94,8 +95,9 @@ public final class Migration {
       c.putFileMap(file, table.map().withPacked(true));
     }
     c.delete(Table.PACKS.key(pack));
-    c.keys(Table.XATTRS.key(pack), Integer.MAX_VALUE).forEach(c::delete);
+    c.deleteAll(Table.XATTRS.key(pack));
     c.removeInode(pack);
+    c.spend(files.size());
     return files.size();
   }
 

@@ -31,14 +31,16 @@ public final class Reclamation {
   public void markDeleted(Attr file) {
     if (file.size() > 0 || c.fileMap(file.inode()) != null) {
       new Migration(c).slice(file.inode());
-      c.putFileMap(file.inode(), new ExtentTable(c, file.inode()).map().deletedAt(file.version()));
+      FileMap map = new ExtentTable(c, file.inode()).map();
+      // The map is ahead of the file while a continuation builds the next version.
+      c.putFileMap(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
     }
   }
 
   /** Gives up the versions that are not kept, and drops the named extents that only those had. */
   public void reclaim(Batch batch) {
     FileMap map = c.fileMap(batch.inode);
-    if (map == null) {
+    if (map == null || c.isMapPinned(batch.inode)) {
       return;
     }
     ReadableVersions readable = map.readable().intersect(batch.keep);
@@ -57,7 +59,7 @@ public final class Reclamation {
     int budget = ROWS_PER_COMMAND;
     for (long inode : inodes) {
       FileMap map = c.fileMap(inode);
-      if (budget <= 0 || map == null || !map.deleted()) {
+      if (budget <= 0 || map == null || !map.deleted() || c.isMapPinned(inode)) {
         continue;
       }
       c.putFileMap(inode, map.withReadable(ReadableVersions.NONE));

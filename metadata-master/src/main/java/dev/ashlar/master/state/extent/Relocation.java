@@ -1,7 +1,9 @@
 package dev.ashlar.master.state.extent;
 
+import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
@@ -11,8 +13,11 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ExtentCommand.Move;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -25,39 +30,55 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Points extents at a copy of their bytes. It follows the references of the source chunk, so clones
  * stay shared, holes stay holes, and a range that was overwritten meanwhile is left alone.
  */
 public final class Relocation {
+  private static final int PAGE = 1_024;
+
+  /** The most references to its source chunks that a leader accepts below level 4. */
+  private static final long MAX_UNBOUNDED_REFERENCES = 65_536;
+
   private final Changes c;
   private final Map<Integer, ChunkRow> targets;
-  private final LongPredicate permitted;
   private long movedBytes;
+  private byte[] cursor;
 
   private record Source(long group, long chunk, long version) {}
 
-  private Relocation(Changes c, Map<Integer, ChunkRow> targets) {
+  private Relocation(Changes c, Map<Integer, ChunkRow> targets, long movedBytes, byte[] cursor) {
     this.c = c;
     this.targets = targets;
-    permitted = Permissions.relocatable(c);
+    this.movedBytes = movedBytes;
+    this.cursor = cursor;
+  }
+
+  /** Keeps a relocation out of the log if the cluster would have to apply it in one long entry. */
+  public static void requireAffordable(Tables t, List<Move> moves) throws AshlarException {
+    if (t.level() < FeatureLevel.STEPWISE) {
+      long references = 0;
+      for (Source source : bySource(moves).keySet()) {
+        ChunkEntry entry = t.chunkEntry(source.group, source.chunk);
+        references += entry == null || !entry.cloned() ? 0 : entry.references();
+      }
+      if (references > MAX_UNBOUNDED_REFERENCES) {
+        FeatureLevel.require(t.level(), FeatureLevel.STEPWISE, "Moving heavily cloned data");
+      }
+    }
   }
 
   /**
-   * Applies moves whose ranges are known to lie inside their targets.
+   * Applies moves whose ranges are known to lie inside their targets; those beyond the budget
+   * later. Each extent switches by itself, which readers cannot observe.
    *
    * @param targets the new chunks by slot
-   * @return the total length of the extents that moved
+   * @return the total length of the extents that moved so far
    */
   public static long apply(Changes c, Map<Integer, ChunkRow> targets, List<Move> moves) {
-    Map<Source, List<Move>> bySource = new LinkedHashMap<>();
-    for (Move move : moves) {
-      bySource
-          .computeIfAbsent(
-              new Source(move.group(), move.chunk(), move.version()), _ -> new ArrayList<>())
-          .add(move);
-    }
+    Map<Source, List<Move>> bySource = bySource(moves);
     Set<Long> targetIds =
         targets.values().stream().map(ChunkRow::chunk).collect(Collectors.toSet());
     if (bySource.keySet().stream().anyMatch(s -> targetIds.contains(s.chunk))) {
@@ -66,9 +87,65 @@ public final class Relocation {
     }
     bySource.forEach((source, ranges) -> requireInside(c, source, ranges));
     c.accept();
-    Relocation relocation = new Relocation(c, targets);
-    bySource.forEach(relocation::moveFrom);
+    Relocation relocation = new Relocation(c, new TreeMap<>(targets), 0, new byte[0]);
+    List<Move> rest = relocation.move(bySource);
+    if (!rest.isEmpty()) {
+      long holder = ChunkHolder.create(c);
+      relocation.targets.forEach((slot, chunk) -> ChunkHolder.add(c, holder, slot, chunk));
+      c.put(Table.PINNED_MAPS.key(holder, 0), new byte[0]);
+      relocation.suspend(holder, rest);
+    }
     return relocation.movedBytes;
+  }
+
+  /** Does the next step, and returns the reply if it was the last. */
+  public static ExtentReply.@Nullable Relocated resume(
+      Changes c, Continuation.Relocate continuation) {
+    Map<Integer, ChunkRow> targets = new TreeMap<>();
+    for (int i = 0; i < continuation.slots().length; i++) {
+      targets.put(continuation.slots()[i], continuation.targets().get(i));
+    }
+    Relocation relocation =
+        new Relocation(c, targets, continuation.movedBytes(), continuation.cursor());
+    List<Move> rest = relocation.move(bySource(continuation.moves()));
+    if (!rest.isEmpty()) {
+      relocation.suspend(continuation.holder(), rest);
+      return null;
+    }
+    c.delete(Table.PINNED_MAPS.key(continuation.holder(), 0));
+    return new ExtentReply.Relocated(relocation.movedBytes);
+  }
+
+  private void suspend(long holder, List<Move> rest) {
+    int[] slots = targets.keySet().stream().mapToInt(slot -> slot).toArray();
+    c.continueLater(
+        new Continuation.Relocate(
+            holder, slots, List.copyOf(targets.values()), rest, cursor, movedBytes));
+  }
+
+  private static Map<Source, List<Move>> bySource(List<Move> moves) {
+    Map<Source, List<Move>> bySource = new LinkedHashMap<>();
+    for (Move move : moves) {
+      bySource
+          .computeIfAbsent(
+              new Source(move.group(), move.chunk(), move.version()), _ -> new ArrayList<>())
+          .add(move);
+    }
+    return bySource;
+  }
+
+  /** Returns the moves of the sources that are not finished. */
+  private List<Move> move(Map<Source, List<Move>> bySource) {
+    List<Move> rest = new ArrayList<>();
+    bySource.forEach((source, moves) -> {
+      if (c.budget() > 0 && moveFrom(source, moves)) {
+        cursor = new byte[0];
+        c.spend(1);
+      } else {
+        rest.addAll(moves);
+      }
+    });
+    return rest;
   }
 
   private static void requireInside(Tables t, Source source, List<Move> moves) {
@@ -84,32 +161,64 @@ public final class Relocation {
     }
   }
 
-  private void moveFrom(Source source, List<Move> moves) {
+  /** Returns false if the budget ran out. Reads in pages, because old entries have no budget. */
+  private boolean moveFrom(Source source, List<Move> moves) {
     new Migration(c).chunk(source.group, source.chunk);
     ChunkRow row = c.chunkById(source.group, source.chunk);
     if (row == null || row.version() != source.version || c.stagedOwner(source.chunk) != null) {
-      return; // deleted since it was copied, or a level-1 client appends to it
+      return true; // deleted since it was copied, or a level-1 client appends to it
     }
     NavigableMap<Long, Move> byEnd = index(moves);
-    for (Found<Range> reference : c.all(Range.class, Table.CHUNK_REFERENCES.key(source.chunk))) {
-      long inode = Keys.number(reference.key(), 1);
-      Range range = reference.row();
-      List<Move> overlapping = new ArrayList<>();
-      for (Move move : byEnd.tailMap(range.offset(), false).values()) {
-        if (move.chunkOffset() >= range.offset() + range.length()) {
-          break;
+    byte[] prefix = Table.CHUNK_REFERENCES.key(source.chunk);
+    while (c.budget() > 0) {
+      int limit = Math.min(PAGE, c.budget());
+      List<Found<Range>> page =
+          c.page(Range.class, prefix, cursor.length == 0 ? prefix : cursor, limit);
+      LongPredicate permitted = Permissions.relocatable(c);
+      for (Found<Range> reference : page) {
+        if (c.budget() == 0 || !moveReference(reference, byEnd, permitted)) {
+          cursor = reference.key(); // the rest of an extent keeps its key
+          return false;
         }
-        if (appliesTo(inode, move) && permitted.test(inode)) {
-          overlapping.add(move);
-        }
+        cursor = Keys.next(reference.key());
       }
-      if (!overlapping.isEmpty()) {
-        ExtentTable table = new ExtentTable(c, inode);
-        ExtentRow extent =
-            table.find(Keys.number(reference.key(), 2), Keys.number(reference.key(), 3));
-        repoint(table, Objects.requireNonNull(extent), overlapping);
+      if (page.size() < limit) {
+        return true;
+      }
+      c.flushFileMaps();
+    }
+    return false;
+  }
+
+  /** Returns false if the budget ended inside the extent. */
+  private boolean moveReference(
+      Found<Range> reference, NavigableMap<Long, Move> byEnd, LongPredicate permitted) {
+    long inode = Keys.number(reference.key(), 1);
+    Range range = reference.row();
+    InodeRow file = c.inode(inode);
+    List<Move> overlapping = new ArrayList<>();
+    boolean whole = true;
+    for (Move move : byEnd.tailMap(range.offset(), false).values()) {
+      if (move.chunkOffset() >= range.offset() + range.length()) {
+        break;
+      }
+      if (overlapping.size() == c.budget()) {
+        whole = false;
+        break;
+      }
+      if (appliesTo(file, move) && permitted.test(inode)) {
+        overlapping.add(move);
       }
     }
+    if (overlapping.isEmpty() || c.isMapPinned(inode)) {
+      c.spend(1);
+      return true;
+    }
+    c.spend(overlapping.size());
+    ExtentTable table = new ExtentTable(c, inode);
+    ExtentRow extent = table.find(Keys.number(reference.key(), 2), Keys.number(reference.key(), 3));
+    repoint(table, Objects.requireNonNull(extent), overlapping);
+    return whole;
   }
 
   /** Moves by the end of their source range, without those that another one contains. */
@@ -127,12 +236,11 @@ public final class Relocation {
   }
 
   /** Re-encoding one file must not change the redundancy of its clones. */
-  private boolean appliesTo(long inode, Move move) {
+  private boolean appliesTo(@Nullable InodeRow file, Move move) {
     String policy = c.policyOf(target(move).group());
     if (policy.equals(c.policyOf(move.group()))) {
       return true;
     }
-    InodeRow file = c.inode(inode);
     return file != null && file.attr().policy().equals(policy);
   }
 

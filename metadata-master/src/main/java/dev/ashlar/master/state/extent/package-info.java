@@ -8,6 +8,7 @@
  *   <li>A version stops being readable no later than the first of its extents is dropped.
  *   <li>A range is in the format of level 1 or in extents, never both. Reads see the union; an edit
  *       migrates its range first.
+ *   <li>A map is one version ahead of its inode while a continuation builds that version.
  * </ul>
  */
 @NullMarked

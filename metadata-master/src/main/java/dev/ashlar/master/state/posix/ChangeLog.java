@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -13,7 +12,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
-import dev.ashlar.protocol.message.PosixReply.ChangePage;
 import dev.ashlar.protocol.message.PosixReply.EntryChange;
 import dev.ashlar.protocol.message.PosixReply.LoggedChange;
 import dev.ashlar.protocol.message.PosixRequest.ReadChanges;
@@ -32,7 +30,7 @@ public final class ChangeLog {
   /** Older changes are deleted. */
   public static final int CAPACITY_BYTES = 8 << 20;
 
-  private static final int PAGE_BYTES = 64 << 10;
+  static final int PAGE_BYTES = 64 << 10;
 
   /** A change to a file with hard links is logged under this many of its names. */
   private static final int MAX_NAMES = 64;
@@ -48,20 +46,34 @@ public final class ChangeLog {
   /**
    * @param ancestors the directories above the entry, nearest first
    */
-  record Row(LoggedChange change, long client, long[] ancestors) {
-    boolean matches(ReadChanges m) {
+  public record Row(LoggedChange change, long client, long[] ancestors) {
+    /** Whether the ancestors are incomplete. */
+    public boolean isCut() {
+      return ancestors.length == MAX_DEPTH;
+    }
+
+    public boolean matches(ReadChanges m) {
+      long[] files = m.files();
       return client != m.exceptClient()
+          && (files == null || Arrays.binarySearch(files, change.entry().inode()) >= 0)
           && (change.entry().inode() == m.inode()
               || change.entry().parent() == m.inode()
-              || (m.recursive()
-                  && (ancestors.length == MAX_DEPTH
-                      || Arrays.stream(ancestors).anyMatch(a -> a == m.inode()))));
+              || (m.recursive() && (isCut() || isBelow(m.inode()))));
+    }
+
+    private boolean isBelow(long directory) {
+      for (long ancestor : ancestors) {
+        if (ancestor == directory) {
+          return true;
+        }
+      }
+      return false;
     }
   }
 
   private ChangeLog() {}
 
-  private static Head head(Tables t) {
+  static Head head(Tables t) {
     return Objects.requireNonNullElse(
         t.get(Head.class, Table.CHANGE_LOG_HEAD.key()), new Head(0, 0, 0));
   }
@@ -82,9 +94,9 @@ public final class ChangeLog {
     append(c, client, () -> names.isEmpty() ? inodeChanges(c, command, reply) : names);
   }
 
-  /** Logs a change of content that the leader made on behalf of a client. */
-  public static void recordModified(Changes c, long client, long inode) {
-    append(c, client, () -> perName(c, ChangeKind.MODIFIED, inode));
+  /** Logs a change of content, which also changed the entries in {@code names}, for a client. */
+  public static void recordContent(Changes c, long client, long inode, List<EntryChange> names) {
+    append(c, client, () -> names.isEmpty() ? perName(c, ChangeKind.MODIFIED, inode) : names);
   }
 
   private static void append(Changes c, long client, Supplier<List<EntryChange>> changes) {
@@ -131,7 +143,9 @@ public final class ChangeLog {
 
   private static List<EntryChange> perName(Tables t, ChangeKind kind, long inode) {
     InodeRow row = t.inode(inode);
-    if (row == null || row.attr().links() == 0) {
+    if (row == null
+        || row.attr().links() == 0
+        || (kind == ChangeKind.MODIFIED && t.isBeingEdited(inode))) {
       return List.of();
     }
     List<EntryChange> changes = new ArrayList<>();
@@ -161,30 +175,5 @@ public final class ChangeLog {
         new LoggedChange(change, path, c.nowNs()),
         client,
         ancestors.stream().mapToLong(Long::longValue).toArray());
-  }
-
-  static ChangePage read(Tables t, ReadChanges m) {
-    Head head = head(t);
-    if (m.position() == ReadChanges.NOW || m.position() == head.next) {
-      return new ChangePage(List.of(), head.next, false, false);
-    }
-    byte[] start = Table.CHANGE_LOG.key(m.position());
-    if (m.position() < head.first || t.bytes(start) == null) {
-      return new ChangePage(List.of(), head.next, true, false);
-    }
-    List<LoggedChange> changes = new ArrayList<>();
-    long[] next = {m.position()};
-    t.scan(
-        Table.CHANGE_LOG.key(),
-        start,
-        (_, value) -> {
-          Row row = Encoding.decode(Row.class, value);
-          if (row.matches(m)) {
-            changes.add(row.change);
-          }
-          next[0] += value.length;
-          return next[0] - m.position() < PAGE_BYTES;
-        });
-    return new ChangePage(changes, next[0], false, next[0] < head.next);
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -40,10 +41,16 @@ public final class ClientLeases {
 
   /** Ends a client lease that is open. */
   public static void close(Changes c, long epoch, long client) {
-    new Holds(c).dropAll(epoch);
-    LockTable.dropAll(c, epoch);
+    dropHoldsAndLocks(c, epoch);
     c.delete(Table.LEASE_EPOCHS.key(epoch));
     c.delete(Table.CLIENT_LEASES.key(client, epoch));
     ChangeLog.countReaders(c, -1);
+  }
+
+  /** Holds go first, so that the client's writes are fenced before another one gets its locks. */
+  public static void dropHoldsAndLocks(Changes c, long epoch) {
+    if (!new Holds(c).dropAll(epoch) || !LockTable.dropAll(c, epoch)) {
+      c.cleanUpLater(new Continuation.DropHoldsAndLocks(epoch));
+    }
   }
 }

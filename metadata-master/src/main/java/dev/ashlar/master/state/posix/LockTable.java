@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Advisory locks: one row per owner and inode. Locks outlive the deletion of their inode. */
 final class LockTable {
+  private static final int MAX_OWNERS = 16_384;
+
   record LockRow(int pid, String host, List<LockRange> ranges) {}
 
   private LockTable() {}
@@ -32,6 +34,7 @@ final class LockTable {
     if (m.ranges().isEmpty()) {
       remove(c, m.clientLease(), m.key());
     } else {
+      requireRoom(c, m.clientLease(), m.key());
       String host = Objects.requireNonNull(c.session(client)).host();
       c.put(rowKey(m.clientLease(), m.key()), new LockRow(m.pid(), host, m.ranges()));
       c.put(indexKey(m.clientLease(), m.key()), m.key());
@@ -91,9 +94,22 @@ final class LockTable {
     }
   }
 
-  static void dropAll(Changes c, long clientLease) {
-    c.all(LockKey.class, Table.CLIENT_LOCKS.key(clientLease))
-        .forEach(found -> remove(c, clientLease, found.row()));
+  /** Drops the locks of a client lease within the budget, and returns whether none is left. */
+  static boolean dropAll(Changes c, long clientLease) {
+    return c.forEachKey(
+        Table.CLIENT_LOCKS.key(clientLease),
+        key -> remove(c, clientLease, Objects.requireNonNull(c.get(LockKey.class, key))));
+  }
+
+  /** Each new lock is compared with those of all other owners. */
+  private static void requireRoom(Changes c, long clientLease, LockKey key) {
+    if (c.isBounded()
+        && c.bytes(rowKey(clientLease, key)) == null
+        && c.keys(Table.LOCKS.key(key.inode(), kind(key)), MAX_OWNERS).size() == MAX_OWNERS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "At most " + MAX_OWNERS + " owners can lock one file: unlock it elsewhere first");
+    }
   }
 
   private static void remove(Changes c, long clientLease, LockKey key) {

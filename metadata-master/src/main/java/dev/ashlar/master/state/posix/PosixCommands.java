@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.PosixReply;
 /** Applies {@link PosixCommand}s. */
 public final class PosixCommands {
   private static final long MAX_RDEV = 0xffff_ffffL;
+  private static final int MAX_DROPPED_HOLDS = 4_096;
 
   private final Changes c;
   private final Writers writers;
@@ -65,6 +66,10 @@ public final class PosixCommands {
   /** Also checks the client lease. */
   private void dropHolds(long client, long clientLease, long[] ids) {
     ClientLeases.require(c, clientLease, client);
+    if (c.isBounded() && ids.length > MAX_DROPPED_HOLDS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE, "One command can drop at most " + MAX_DROPPED_HOLDS + " holds");
+    }
     for (long id : ids) {
       holds.drop(new PosixCommand.Hold(clientLease, id));
     }

@@ -2,12 +2,14 @@ package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -26,7 +28,7 @@ public final class PosixQueries {
 
   private PosixQueries() {}
 
-  public static Evaluation evaluate(Tables t, PosixRequest request) {
+  public static Evaluation evaluate(Tables t, ChangeReader changes, PosixRequest request) {
     return switch (request) {
       case PosixRequest.AwaitRecalls m -> recalls(t, m);
       case PosixRequest.AwaitLease m -> lease(t, m);
@@ -36,11 +38,23 @@ public final class PosixQueries {
             blocked == null ? new MasterReply.Done() : blocked, blocked == null, m);
       }
       case PosixRequest.ReadChanges m -> {
-        PosixReply.ChangePage page = ChangeLog.read(t, m);
+        PosixReply.ChangePage page = changes.read(t, m);
         yield new Evaluation(
             page, page.gap() || page.more() || !page.changes().isEmpty(), m.from(page.next()));
       }
     };
+  }
+
+  /** The client leases that have a recalled write lease. */
+  public static List<Long> recalled(Tables t) {
+    List<Long> clientLeases = new ArrayList<>();
+    byte[] all = Table.RECALLS.key();
+    for (List<byte[]> next = t.keys(all, 1);
+        !next.isEmpty();
+        next = t.keysFrom(all, Table.RECALLS.key(clientLeases.getLast() + 1), 1)) {
+      clientLeases.add(Keys.number(next.getFirst(), 0));
+    }
+    return clientLeases;
   }
 
   private static Evaluation recalls(Tables t, PosixRequest.AwaitRecalls m) {

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * restores them.
  */
 public final class Changes extends Tables {
+  /** The default {@link #budget}. It decides results, so changing it needs a feature level. */
+  public static final int ENTRY_BUDGET = 1_024;
+
   private static final int MAX_HELD_CHUNKS = 1_024;
 
   private final WriteTxn txn;
@@ -48,11 +52,19 @@ public final class Changes extends Tables {
   private boolean accepted;
   private @Nullable Caller caller;
   private int spillAt = MAX_HELD_CHUNKS;
+  private int budget;
+  private Continuation.Owner owner = Continuation.Owner.NONE;
+  private boolean unfinished;
 
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
   public Changes(WriteTxn txn, long timeNs) {
+    this(txn, timeNs, ENTRY_BUDGET);
+  }
+
+  public Changes(WriteTxn txn, long timeNs, int budget) {
     super(txn);
+    this.budget = budget;
     this.txn = txn;
     before = header();
     level = before.level();
@@ -72,6 +84,88 @@ public final class Changes extends Tables {
 
   public void caller(@Nullable Caller sender) {
     caller = sender;
+  }
+
+  /**
+   * How many more extents, chunks, holds, locks or other rows of an open-ended set this entry may
+   * process. Entries below level 4 were written without a bound and must replay that way.
+   */
+  public int budget() {
+    return isBounded() ? Math.max(0, budget) : Integer.MAX_VALUE;
+  }
+
+  public boolean isBounded() {
+    return level >= FeatureLevel.STEPWISE;
+  }
+
+  public void spend(int units) {
+    budget -= isBounded() ? units : 0;
+  }
+
+  /** The command that this entry works for. */
+  public Continuation.Owner owner() {
+    return owner;
+  }
+
+  public void owner(Continuation.Owner command) {
+    owner = command;
+  }
+
+  /** Leaves work to later entries. The command's reply waits for it. */
+  public void continueLater(Continuation continuation) {
+    store(owner, continuation);
+    unfinished = true;
+  }
+
+  /** Leaves work to later entries. No reply waits for it. */
+  public void cleanUpLater(Continuation continuation) {
+    store(Continuation.Owner.NONE, continuation);
+  }
+
+  private void store(Continuation.Owner under, Continuation continuation) {
+    insert(
+        Table.CONTINUATIONS.key(under.client(), under.seq(), nextEpoch()),
+        new Continuation.Row(continuation, caller));
+  }
+
+  /** Whether {@link #continueLater} was called. */
+  public boolean isUnfinished() {
+    return unfinished;
+  }
+
+  /** Deletes all rows with a prefix that is never used again; those beyond the budget later. */
+  public void deleteAll(byte[] prefix) {
+    if (!forEachKey(prefix, this::delete)) {
+      cleanUpLater(new Continuation.DeleteRows(prefix));
+    }
+  }
+
+  /**
+   * Passes keys with a prefix to an action that deletes their rows, as far as the budget reaches.
+   * Returns whether none is left.
+   */
+  public boolean forEachKey(byte[] prefix, Consumer<byte[]> action) {
+    for (byte[] key : keys(prefix, (int) Math.min(Integer.MAX_VALUE, budget() + 1L))) {
+      if (budget() == 0) {
+        return false;
+      }
+      spend(1);
+      action.accept(key);
+    }
+    return true;
+  }
+
+  /** Stores the held maps of existing files, for an accepted command that changes no inode. */
+  public void flushFileMaps() {
+    fileMaps
+        .entrySet()
+        .removeIf(held -> {
+          boolean stored = held.getKey() < before.row().nextInode();
+          if (stored) {
+            flushFileMap(held.getKey(), held.getValue().orElse(null));
+          }
+          return stored;
+        });
   }
 
   public void flush() {

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
@@ -21,7 +22,21 @@ public final class Inodes {
   /** A path for people is cut above this many names. */
   private static final int SHOWN_NAMES = 200;
 
+  /** The most directories that a command walks upwards. */
+  public static final int MAX_DEPTH = 16_384;
+
   private Inodes() {}
+
+  /**
+   * Ends a walk towards the root that has passed {@code levels} directories, if that is too many.
+   */
+  public static void requireDepth(Tables t, int levels) {
+    if (levels > MAX_DEPTH && t.level() >= FeatureLevel.STEPWISE) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The directory is more than " + MAX_DEPTH + " levels deep: move it up first");
+    }
+  }
 
   public static InodeRow existing(Tables t, long inode) {
     InodeRow row = t.inode(inode);
@@ -99,7 +114,9 @@ public final class Inodes {
     if (!asked.isEmpty()) {
       return policy(asked);
     }
+    int levels = 0;
     for (long d = directory; d != 0; ) {
+      requireDepth(t, levels++);
       InodeRow row = directory(t, d);
       if (!row.attr().policy().isEmpty()) {
         return policy(row.attr().policy());
@@ -143,7 +160,9 @@ public final class Inodes {
 
   /** Whether directory {@code inode} is {@code ancestor} or below it. */
   public static boolean isWithin(Tables t, long inode, long ancestor) {
+    int levels = 0;
     for (long i = inode; i != 0; ) {
+      requireDepth(t, levels++);
       if (i == ancestor) {
         return true;
       }

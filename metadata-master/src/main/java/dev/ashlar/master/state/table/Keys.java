@@ -110,6 +110,12 @@ public final class Keys {
     CHANGE_LOG_HEAD(95),
     /** (position) of recent changes. */
     CHANGE_LOG(96),
+    /** (client, command number, id) of unfinished {@link Continuation}s. */
+    CONTINUATIONS(112),
+    /** (inode) of files whose next version a continuation is building. */
+    EDITED_FILES(113),
+    /** (inode, user) of extent maps that a continuation reads. */
+    PINNED_MAPS(114),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

@@ -288,4 +288,17 @@ public class Tables {
   public static int index(byte[] key) {
     return (int) Keys.number(key, 1);
   }
+
+  /**
+   * Whether a continuation is building the next version of a file, which then accepts no other
+   * change.
+   */
+  public final boolean isBeingEdited(long inode) {
+    return bytes(Table.EDITED_FILES.key(inode)) != null;
+  }
+
+  /** Whether a continuation reads an extent map, which is then neither reclaimed nor relocated. */
+  public final boolean isMapPinned(long inode) {
+    return !keys(Table.PINNED_MAPS.key(inode), 1).isEmpty();
+  }
 }

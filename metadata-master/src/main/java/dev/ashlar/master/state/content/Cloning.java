@@ -1,0 +1,94 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.extent.ExtentEditor;
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.extent.Migration;
+import dev.ashlar.master.state.extent.VersionScan;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
+import dev.ashlar.protocol.message.ExtentReply.Cloned;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.List;
+
+/** Applies one {@link CloneRange}. */
+record Cloning(Changes c, CloneRange m) {
+  /** Below level 4, the extents in one step of a clone that need not be atomic. */
+  private static final int LEVEL_2_STEP = 2_048;
+
+  MasterReply apply(long client) {
+    new Leases(c).require(m.inode(), m.epoch(), client);
+    InodeRow file = Inodes.file(c, m.inode());
+    ExtentCommands.requireRange(m.offset(), m.length());
+    ExtentCommands.requireRange(m.sourceOffset(), m.length());
+    ExtentCommands.requireSize(file.attr(), m.offset() + m.length());
+    long version = new ExtentView(c).readable(m.source(), m.sourceVersion());
+    if (!c.isBounded() || m.length() == 0) {
+      return copy(file, unboundedPage(version));
+    }
+    long end = m.atomic() ? m.sourceOffset() + m.length() : prefixEnd();
+    Continuation.ContentChange change = ContentChanges.of(m, file.attr(), end - m.sourceOffset());
+    c.spend(ContentChanges.migrationCost(c, m.source(), c.budget()));
+    c.spend(new VersionScan(c, m.source(), version, m.sourceOffset(), end).cost(c.budget()));
+    if (ContentChanges.tryReserve(c, file.attr(), change)) {
+      return copy(
+          file,
+          new ExtentView(c)
+              .page(m.source(), version, m.sourceOffset(), end, Integer.MAX_VALUE - 1));
+    }
+    StepwiseEdit.start(c, change, m.source(), version);
+    return new MasterReply.Done();
+  }
+
+  /** The end of a prefix that usually fits into one entry, with the extents that it replaces. */
+  private long prefixEnd() {
+    int limit = c.budget() / 2;
+    long end = m.sourceOffset() + m.length();
+    List<ExtentRow> first = new ExtentView(c).current(m.source(), m.sourceOffset(), end, limit);
+    return first.size() < limit ? end : first.getLast().offset();
+  }
+
+  private ExtentView.Page unboundedPage(long version) {
+    long end = m.sourceOffset() + m.length();
+    int limit = m.atomic() ? ExtentCommand.MAX_ATOMIC_EDITS : LEVEL_2_STEP;
+    ExtentView.Page page =
+        new ExtentView(c).page(m.source(), version, m.sourceOffset(), end, limit);
+    if (m.atomic() && page.end() < end) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          Inodes.path(c, m.source())
+              + ": the range has more than "
+              + ExtentCommand.MAX_ATOMIC_EDITS
+              + " extents: clone it in smaller ranges");
+    }
+    return page;
+  }
+
+  private Cloned copy(InodeRow file, ExtentView.Page page) {
+    long length = page.end() - m.sourceOffset();
+    if (length == 0) {
+      return new Cloned(file.attr(), 0);
+    }
+    c.accept();
+    new Migration(c).range(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    editor.punch(m.offset(), m.offset() + length);
+    for (ExtentRow extent : page.extents()) {
+      c.putChunkEntry(c.entryOf(extent).asCloned());
+      editor.write(
+          extent.withRange(extent.offset() - m.sourceOffset() + m.offset(), extent.length()));
+    }
+    Attr attr =
+        Inodes.content(
+            file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
+    c.putAttr(file, attr);
+    return new Cloned(attr, length);
+  }
+}

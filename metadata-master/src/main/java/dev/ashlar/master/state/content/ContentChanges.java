@@ -1,0 +1,163 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.JournalLogCommand;
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.ContentChange;
+import dev.ashlar.master.state.table.Continuation.Kind;
+import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.PosixCommand;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Expresses each command that changes content as a {@link ContentChange}, and estimates its cost.
+ */
+final class ContentChanges {
+  private ContentChanges() {}
+
+  static ContentChange of(ExtentCommand.CommitExtents m) {
+    return new ContentChange(
+        Kind.COMMIT_EXTENTS,
+        m.inode(),
+        m.inode(),
+        m.epoch(),
+        m.parts(),
+        new PendingEdits(m.chunks(), m.edits()),
+        m.size(),
+        m.modifiedNs(),
+        m.link(),
+        m.release());
+  }
+
+  /** Each chunk replaces the whole range of its index. */
+  static ContentChange of(Command.Commit m, Policy policy) {
+    List<Edit> edits = new ArrayList<>();
+    for (CommittedChunk chunk : m.chunks()) {
+      Commits.shape(m.size(), policy, chunk);
+      long start = chunk.index() * policy.chunkBytes();
+      edits.add(new Edit(start, chunk.length(), chunk.index(), 0));
+      if (chunk.length() < policy.chunkBytes()) {
+        edits.add(Edit.hole(start + chunk.length(), policy.chunkBytes() - chunk.length()));
+      }
+    }
+    return new ContentChange(
+        Kind.COMMIT,
+        m.inode(),
+        m.inode(),
+        m.epoch(),
+        0,
+        new PendingEdits(m.chunks(), edits),
+        m.size(),
+        m.modifiedNs(),
+        m.link(),
+        m.release());
+  }
+
+  static ContentChange of(Command.Truncate m) {
+    return withoutChunks(
+        Kind.TRUNCATE, m.inode(), m.epoch(), List.of(), m.size(), m.modifiedNs(), false);
+  }
+
+  /** The first {@code length} bytes of a clone. Its edit has the source offset as chunk offset. */
+  static ContentChange of(ExtentCommand.CloneRange m, Attr file, long length) {
+    List<Edit> edits = List.of(new Edit(m.offset(), length, 0, m.sourceOffset()));
+    return withoutChunks(
+        Kind.CLONE,
+        m.inode(),
+        m.epoch(),
+        edits,
+        Math.max(file.size(), m.offset() + length),
+        0,
+        false);
+  }
+
+  /** The pack is in slot 0 of the source. */
+  static ContentChange of(PosixCommand.SmallContent m) {
+    List<Edit> edits = List.of(new Edit(0, m.length(), 0, m.offset()));
+    return withoutChunks(
+        Kind.SMALL_FILE, m.inode(), m.epoch(), edits, m.length(), m.modifiedNs(), m.release());
+  }
+
+  static ContentChange of(Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
+    return new ContentChange(
+        Kind.FOLD,
+        journal.inode(),
+        journal.stagingInode(),
+        journal.epoch(),
+        0,
+        new PendingEdits(List.of(m.chunk()), m.edits()),
+        m.size(),
+        m.modifiedNs(),
+        Command.Link.NONE,
+        false);
+  }
+
+  private static ContentChange withoutChunks(
+      Kind kind,
+      long inode,
+      long epoch,
+      List<Edit> edits,
+      long size,
+      long modifiedNs,
+      boolean release) {
+    return new ContentChange(
+        kind,
+        inode,
+        inode,
+        epoch,
+        0,
+        new PendingEdits(List.of(), edits),
+        size,
+        modifiedNs,
+        Command.Link.NONE,
+        release);
+  }
+
+  /** Whether the change drops the chunks that are staged past a lower end of the file. */
+  static boolean dropsStaged(ContentChange change) {
+    return change.kind() == Kind.COMMIT || change.kind() == Kind.TRUNCATE;
+  }
+
+  /** Charges the budget for a change if all of it fits; otherwise returns false. */
+  static boolean tryReserve(Changes c, Attr file, ContentChange change) {
+    if (!c.isBounded()) {
+      return true;
+    }
+    List<Edit> edits = change.last().edits();
+    int left = c.budget() - Math.max(edits.size(), change.last().chunks().size());
+    if (change.parts() > 0 || left < 0) {
+      return false;
+    }
+    left -= migrationCost(c, file.inode(), left + 1);
+    if (dropsStaged(change)) {
+      left -= Contents.stagedPastEnd(c, file, change.size(), left + 1).size();
+    }
+    ExtentView view = new ExtentView(c);
+    left -= view.current(file.inode(), change.size(), file.size(), left + 1).size();
+    for (int i = 0; i < edits.size() && left >= 0; i++) {
+      Edit edit = edits.get(i);
+      long end = Math.min(file.size(), edit.offset() + edit.length());
+      left -= view.current(file.inode(), edit.offset(), end, left + 1).size();
+    }
+    if (left >= 0) {
+      c.spend(c.budget() - left);
+    }
+    return left >= 0;
+  }
+
+  /** The rows of level 1 that a file has, counted up to about {@code limit}. */
+  static int migrationCost(Tables t, long inode, int limit) {
+    return t.slice(inode) != null
+        ? Command.CommitPack.MAX_FILES
+        : t.keys(Table.CHUNKS.key(inode), limit).size();
+  }
+}

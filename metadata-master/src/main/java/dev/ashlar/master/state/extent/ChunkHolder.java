@@ -1,0 +1,42 @@
+package dev.ashlar.master.state.extent;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Tables;
+import java.util.List;
+
+/**
+ * A hidden file that keeps the new chunks of a continuation alive until extents refer to them. It
+ * counts as deleted from the start, so it is purged once no continuation reads it.
+ */
+public final class ChunkHolder {
+  /** The only version of a holder. */
+  public static final long VERSION = 0;
+
+  private ChunkHolder() {}
+
+  /** Creates an empty holder and returns its inode number. */
+  public static long create(Changes c) {
+    long inode = c.nextInode();
+    c.putFileMap(inode, FileMap.empty(VERSION).deletedAt(VERSION));
+    return inode;
+  }
+
+  /** Where the chunk of a slot starts in a holder. */
+  public static long offset(int slot) {
+    return slot * ExtentView.MAX_EXTENT_BYTES;
+  }
+
+  public static void add(Changes c, long holder, int slot, ChunkRow chunk) {
+    new ExtentTable(c, holder).add(ExtentRow.of(offset(slot), chunk.storedLength(), chunk));
+  }
+
+  /** The length of the chunk in a slot; 0 if there is none. */
+  public static long length(Tables t, long holder, int slot) {
+    List<ExtentRow> found =
+        slot < 0 ? List.of() : new ExtentView(t).current(holder, offset(slot), offset(slot) + 1, 1);
+    return found.isEmpty() ? 0 : found.getFirst().length();
+  }
+}

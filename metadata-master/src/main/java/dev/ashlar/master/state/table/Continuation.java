@@ -1,0 +1,121 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.Tag;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rest of a command that exceeded the budget of one log entry. Each later entry deletes the
+ * row, does one step, and stores a new row if work remains. Fields may only be appended.
+ */
+@NullMarked
+public sealed interface Continuation {
+  /**
+   * The command whose reply waits for a continuation: a client's, or with client 0 the fold of the
+   * journal {@code seq}.
+   */
+  record Owner(long client, long seq) {
+    /** No reply waits. */
+    public static final Owner NONE = new Owner(0, 0);
+
+    public byte[] prefix() {
+      return Table.CONTINUATIONS.key(client, seq);
+    }
+  }
+
+  /** A continuation and the sender of its command. */
+  record Row(Continuation continuation, @Nullable Caller caller) {}
+
+  /** The command behind a {@link ContentChange}, which decides its checks and its reply. */
+  enum Kind {
+    COMMIT_EXTENTS,
+    COMMIT,
+    TRUNCATE,
+    CLONE,
+    SMALL_FILE,
+    FOLD
+  }
+
+  /**
+   * The next version of a file.
+   *
+   * @param stagedUnder the inode that the chunks are staged under, with {@code epoch}
+   * @param parts the number of rows in PENDING_EDITS that precede {@code last}
+   */
+  record ContentChange(
+      Kind kind,
+      long inode,
+      long stagedUnder,
+      long epoch,
+      int parts,
+      ExtentRows.PendingEdits last,
+      long size,
+      long modifiedNs,
+      Command.Link link,
+      boolean release) {}
+
+  /** The phases of an {@link EditFile}, in order. */
+  enum Phase {
+    MIGRATE,
+    CHECK_CHUNKS,
+    ADOPT_CHUNKS,
+    CHECK_EDITS,
+    APPLY,
+    TRIM
+  }
+
+  /**
+   * Builds the next version of a file from a version of {@code source}.
+   *
+   * @param index the next chunk or edit in the part
+   * @param cursor the next source row of that edit; empty until its target range is a hole
+   */
+  @Tag(1)
+  record EditFile(
+      ContentChange change,
+      long source,
+      long sourceVersion,
+      Phase phase,
+      int part,
+      int index,
+      byte[] cursor)
+      implements Continuation {}
+
+  /**
+   * Repoints extents.
+   *
+   * @param holder the hidden file that keeps the targets alive
+   * @param slots the slot of each target
+   * @param cursor the next reference to the source chunk of the first move; empty for the first
+   */
+  @Tag(2)
+  record Relocate(
+      long holder,
+      int[] slots,
+      List<Rows.ChunkRow> targets,
+      List<ExtentCommand.Move> moves,
+      byte[] cursor,
+      long movedBytes)
+      implements Continuation {}
+
+  /** Drops the chunks that were staged under an ended lease, from a slot on. */
+  @Tag(3)
+  record DropStaged(long inode, long epoch, int slot) implements Continuation {}
+
+  /** Drops the holds and locks of an ended client lease. */
+  @Tag(4)
+  record DropHoldsAndLocks(long clientLease) implements Continuation {}
+
+  /** Closes the leases of an ended session. */
+  @Tag(5)
+  record CloseLeases(long client) implements Continuation {}
+
+  /** Deletes the rows that have a prefix. */
+  @Tag(6)
+  record DeleteRows(byte[] prefix) implements Continuation {}
+}

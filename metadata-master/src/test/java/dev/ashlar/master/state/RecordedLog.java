@@ -1,0 +1,95 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
+/**
+ * A log among the test resources. Each entry is the command's length, the command, its time, and
+ * the {@link #checksum} after it; length 0 ends it.
+ */
+final class RecordedLog {
+  private RecordedLog() {}
+
+  static void replay(int level, MetadataState state, WriteTxn txn) throws Exception {
+    try (DataInputStream log =
+        new DataInputStream(
+            new GZIPInputStream(
+                RecordedLog.class.getResourceAsStream("/level-" + level + "-log.bin.gz")))) {
+      for (int length = log.readInt(); length > 0; length = log.readInt()) {
+        LogCommand command = RecordCodec.decodeTagged(LogCommand.class, log.readNBytes(length));
+        Message reply = state.apply(txn, command, log.readLong());
+        assertEquals(log.readInt(), checksum(reply, txn), () -> command + " gave " + reply);
+      }
+    }
+  }
+
+  static void write(Path file, MetadataState state, List<World.Entry> entries) throws IOException {
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write();
+        DataOutputStream log =
+            new DataOutputStream(new GZIPOutputStream(Files.newOutputStream(file)))) {
+      for (World.Entry entry : entries) {
+        byte[] command = RecordCodec.encodeTagged((Record) entry.command());
+        log.writeInt(command.length);
+        log.write(command);
+        log.writeLong(entry.timeNs());
+        log.writeInt(checksum(state.apply(txn, entry.command(), entry.timeNs()), txn));
+      }
+      log.writeInt(0);
+    }
+  }
+
+  /** Covers the reply and the store, except error texts and the descriptions of hardware. */
+  private static int checksum(Message reply, ReadTxn txn) {
+    CRC32C crc = new CRC32C();
+    crc.update(RecordCodec.encodeMessage(withoutText(reply)));
+    List<Byte> skipped =
+        Stream.of(Table.REPLIES, Table.DISKS, Table.SERVERS).map(t -> t.key()[2]).toList();
+    txn.scan(
+        new byte[] {0},
+        null,
+        (key, value) -> {
+          if (!skipped.contains(key[2])) {
+            crc.update(key);
+            crc.update(value);
+          }
+          return true;
+        });
+    return (int) crc.getValue();
+  }
+
+  private static Message withoutText(Message reply) {
+    return switch (reply) {
+      case ErrorReply e -> new ErrorReply(e.code(), "");
+      case MasterReply.Packed p ->
+          new MasterReply.Packed(
+              p.outcomes().stream()
+                  .map(one ->
+                      one.refusal() == null
+                          ? one
+                          : new MasterReply.PackedOutcome(
+                              null, new ErrorReply(one.refusal().code(), "")))
+                  .toList(),
+              p.next());
+      default -> reply;
+    };
+  }
+}
