@@ -22,6 +22,9 @@ final class ChunkPlan {
   /** A pack with this many files is not small, however few bytes it has. */
   private static final int MANY_FILES = Command.CommitPack.MAX_FILES / 2;
 
+  /** The least space that is worth repointing one extent. */
+  private static final int BYTES_PER_REFERENCE = 256;
+
   private final Map<String, Group> open = new TreeMap<>();
 
   /** Takes the next page of candidates and returns the batches that are complete. */
@@ -40,6 +43,12 @@ final class ChunkPlan {
     return chunk.liveBytes() < chunk.storedBytes() / 2;
   }
 
+  /** Every reference is repointed, which for a much-cloned chunk costs more than its space. */
+  private static boolean worthMoving(ChunkCandidate chunk) {
+    return chunk.references() <= Relocator.MAX_MOVES
+        || chunk.storedBytes() - chunk.liveBytes() >= chunk.references() * BYTES_PER_REFERENCE;
+  }
+
   private static final class Group {
     private final long maxBytes;
     private final List<ChunkCandidate> chunks = new ArrayList<>();
@@ -51,7 +60,9 @@ final class ChunkPlan {
     }
 
     void offer(ChunkCandidate chunk, List<List<ChunkCandidate>> batches) {
-      if (!mostlyDead(chunk) && !(chunk.pack() && small(chunk.storedBytes(), chunk.references()))) {
+      if (!worthMoving(chunk)
+          || !mostlyDead(chunk)
+              && !(chunk.pack() && small(chunk.storedBytes(), chunk.references()))) {
         return;
       }
       if (bytes + chunk.liveBytes() > maxBytes

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * are overwritten meanwhile simply do not move. For one thread.
  */
 final class Relocator {
-  /** Bounds the time that the masters spend on one command. */
+  /** Bounds the size of one command. */
   static final int MAX_MOVES = 4_096;
 
   /** Each unreadable chunk costs seconds, so a relocator gives up after this many. */

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.compact;
 
+import dev.ashlar.client.internal.buffer.RangeMap;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentCache;
 import dev.ashlar.client.internal.read.ExtentPage;
@@ -8,7 +9,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 
 /**
@@ -35,9 +38,25 @@ final class RunScanner {
     return Math.min(4 << 20, policy.chunkBytes() / 2);
   }
 
-  /** Whether merging a run copies at most {@code bytesPerSeam} for each extent that it saves. */
+  /**
+   * Whether merging a run copies at most {@code bytesPerSeam} for each extent that it saves. Bytes
+   * that the run refers to repeatedly are copied once, so their repetitions stay separate extents.
+   */
   static boolean worthMerging(List<Extent> run, long bytesPerSeam) {
-    return run.getLast().end() - run.getFirst().offset() <= (run.size() - 1) * bytesPerSeam;
+    Map<Long, RangeMap<Extent>> seen = new HashMap<>();
+    long bytes = 0;
+    int saved = 0;
+    boolean afterNew = false;
+    for (Extent extent : run) {
+      Extent stored = extent.movedTo(extent.chunkOffset());
+      RangeMap<Extent> ofChunk = seen.computeIfAbsent(extent.chunk().id(), _ -> new RangeMap<>());
+      boolean isNew = ofChunk.within(stored.offset(), stored.end()).isEmpty();
+      ofChunk.put(stored);
+      bytes += isNew ? extent.length() : 0;
+      saved += isNew && afterNew ? 1 : 0;
+      afterNew = isNew;
+    }
+    return bytes <= saved * bytesPerSeam;
   }
 
   /** The next run; empty at the end of the file. */

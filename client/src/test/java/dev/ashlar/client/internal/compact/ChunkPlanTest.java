@@ -34,6 +34,16 @@ class ChunkPlanTest {
   }
 
   @Test
+  void aMuchClonedChunkIsMovedOnlyForEnoughSpace() {
+    assertEquals(List.of(), plan(pack("rs-2-1", 1 << 20, 1_000, 1_000_000, OLD)));
+    assertEquals(
+        List.of(List.of(2L)),
+        plan(pack("rs-2-1", 16 << 20, 1_000, 10_000, OLD)).stream()
+            .filter(batch -> !batch.isEmpty())
+            .toList());
+  }
+
+  @Test
   void fullPacksAreLeftAlone() {
     assertEquals(
         List.of(),
