@@ -4,6 +4,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.volume.cli.VolumeCommand;
+import dev.ashlar.volume.cli.VolumeLossLocator;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
@@ -59,7 +60,7 @@ public final class Main {
     sections.add(
         new Program.Section(
             "Try it", List.of(new DemoCommand(), new UpCommand(), new DownCommand())));
-    sections.addAll(ClientCommands.sections());
+    sections.addAll(ClientCommands.sections(new VolumeLossLocator()));
     sections.add(new Program.Section("Monitoring", List.of(new ConsoleCommand())));
     sections.add(new Program.Section("Mounts", List.of(new MountCommand(), new UmountCommand())));
     sections.add(

@@ -6,7 +6,8 @@ import java.io.IOException;
 import java.time.Duration;
 
 /** A master with what belongs to it in its process. */
-record RunningMaster(MasterConfig config, MasterServer server, BackgroundCompaction compaction)
+record RunningMaster(
+    MasterConfig config, MasterServer server, LeaderTask compaction, LeaderTask reclamation)
     implements AutoCloseable {
   /**
    * Starts a master.
@@ -17,7 +18,20 @@ record RunningMaster(MasterConfig config, MasterServer server, BackgroundCompact
     try {
       MasterServer server = MasterServer.start(config);
       return new RunningMaster(
-          config, server, BackgroundCompaction.start(server, config, repackEvery));
+          config,
+          server,
+          new LeaderTask(
+              server,
+              config,
+              "compactor",
+              repackEvery,
+              (files, proceed) -> new BackgroundCompaction(files, proceed, repackEvery)),
+          new LeaderTask(
+              server,
+              config,
+              "volume-cleaner",
+              BackgroundReclamation.PAUSE,
+              (files, _) -> new BackgroundReclamation(server, files)));
     } catch (IOException e) {
       throw Serving.explained(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
@@ -27,6 +41,7 @@ record RunningMaster(MasterConfig config, MasterServer server, BackgroundCompact
   @Override
   public void close() {
     compaction.close();
+    reclamation.close();
     server.close();
   }
 }

@@ -3,9 +3,11 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Volume;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -16,7 +18,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class AttachedVolume implements BlockDevice, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(AttachedVolume.class);
-  private static final Duration DETACH_CLEANING = Duration.ofSeconds(2);
 
   private final Volume volume;
   private final World world;
@@ -51,6 +52,11 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     return writing != null && writing.log.wasOnlyCleaned();
   }
 
+  /** After a loss, how a read-only volume differs from its last acknowledged state. */
+  public Optional<Damage> damage() {
+    return volume.damage();
+  }
+
   @Override
   public long size() {
     return volume.size();
@@ -71,7 +77,18 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
-    change(() -> volume.write(offset, source));
+    if (offset < 0 || offset > size() - source.remaining() || !source.hasRemaining()) {
+      change(() -> volume.write(offset, source)); // fails, or does nothing
+      return;
+    }
+    // Piece by piece, so that waiting for space does not start a large write over.
+    for (int done = 0; done < source.remaining(); ) {
+      long at = offset + done;
+      int length = Volume.pieceLength(at, source.remaining() - done);
+      ByteBuffer piece = source.slice(source.position() + done, length);
+      change(() -> volume.write(at, piece));
+      done += length;
+    }
   }
 
   @Override
@@ -137,7 +154,7 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
       if (writing != null) {
         writing.maintenance.stop();
         flush();
-        cleanBriefly();
+        checkpoint();
         commitJournal(writing.log);
       }
     } finally {
@@ -145,18 +162,12 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     }
   }
 
-  /** Nothing cleans a detached volume, so this is the last chance to free what was trimmed. */
-  private void cleanBriefly() {
-    Deadline deadline = new Deadline(world, DETACH_CLEANING);
+  /** Frees dead segments, and shows the background cleaner that the volume is detached. */
+  private void checkpoint() {
     try {
-      boolean more = true;
-      while (more && !deadline.expired()) {
-        more = volume.clean(true);
-      }
       volume.checkpoint();
     } catch (AshlarException e) {
-      LOG.warn(
-          "Cleaning before detach failed and will resume at the next attach: {}", e.getMessage());
+      LOG.warn("The checkpoint before the detach failed: {}", e.getMessage());
     }
   }
 

@@ -204,11 +204,13 @@ final class Attacher {
       throws AshlarException {
     try {
       World.Signal batchFull = world.signal();
+      Policy policy = Policy.parse(fs.getattr(log.inode()).policy());
       VolumeConfig config =
-          VolumeConfig.standard(world, reserveBytes(log), memoryBytes, batchFull::raise);
+          VolumeConfig.standard(
+              world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
-      Maintenance maintenance = new Maintenance(catalog, name, log, volume, batchFull);
+      Maintenance maintenance = new Maintenance(catalog, name, policy, log, volume, batchFull);
       maintenance.start();
       return new AttachedVolume(
           volume, world, ioTimeout, log::close, new AttachedVolume.Writing(log, maintenance));
@@ -216,11 +218,5 @@ final class Attacher {
       log.close();
       throw e;
     }
-  }
-
-  /** Estimates the reserve: chunk servers keep one block free, and masters about 1 % net. */
-  private long reserveBytes(LeasedLog log) throws AshlarException {
-    long chunkBytes = Policy.parse(fs.getattr(log.inode()).policy()).chunkBytes();
-    return Math.max(chunkBytes, fs.statfs().rawBytes() / 100);
   }
 }

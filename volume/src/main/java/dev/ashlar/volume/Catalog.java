@@ -37,6 +37,7 @@ final class Catalog {
 
   final AshlarFileSystem fs;
   final World world;
+  final SpaceGauge gauge;
 
   /** Origins that the credentials do not cover. Asking again would fill the audit log. */
   private final Set<VolumeName> hidden = ConcurrentHashMap.newKeySet();
@@ -44,6 +45,7 @@ final class Catalog {
   Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
     this.world = world;
+    gauge = new SpaceGauge(fs, world);
   }
 
   /** The inode of the directory, which is created on first use. */
@@ -111,9 +113,14 @@ final class Catalog {
   /** How much of a volume's log existed when its newest snapshot, or its origin, was taken. */
   long sharedLogBytes(VolumeName name, long inode) throws AshlarException {
     long shared = snapshots(name).stream().mapToLong(entry -> entry.attr().size()).max().orElse(0);
+    return shared > 0 ? shared : originLogBytes(inode);
+  }
+
+  /** The length of the log of a clone's origin, or 0 if there is none any more. */
+  long originLogBytes(long inode) throws AshlarException {
     Optional<VolumeName> origin = attribute(inode, ORIGIN).flatMap(VolumeName::tryParse);
-    if (shared > 0 || origin.isEmpty()) {
-      return shared;
+    if (origin.isEmpty()) {
+      return 0;
     }
     if (!hidden.contains(origin.get())) {
       try {
@@ -128,17 +135,16 @@ final class Catalog {
     return attribute(inode, ORIGIN_BYTES).map(Long::parseLong).orElse(0L);
   }
 
-  /** Describes the process that holds the lease of a log. */
+  /** Describes the process that holds the lease of a log, unless it is the background cleaner. */
   Optional<String> writer(long inode) throws AshlarException {
     Optional<String> host = fs.leaseHolder(inode);
-    return host.isEmpty()
-        ? host
-        : Optional.of(
-            attribute(inode, WRITER)
-                    .map(text -> text.substring(text.indexOf(' ') + 1))
-                    .orElse("a client")
-                + " on "
-                + host.get());
+    if (host.isEmpty()) {
+      return host;
+    }
+    Optional<WriterToken> token = attribute(inode, WRITER).map(WriterToken::parse);
+    return token.filter(WriterToken::isCleaner).isPresent()
+        ? Optional.empty()
+        : Optional.of(token.map(WriterToken::process).orElse("a client") + " on " + host.get());
   }
 
   String newToken() {

@@ -27,6 +27,7 @@ final class FollowingVolume {
   /** A pin keeps garbage from being freed, so an idle reader gives it up. */
   private static final long IDLE_NS = 5_000_000_000L;
 
+  private final Catalog catalog;
   private final AshlarFileSystem fs;
   private final World world;
   private final long inode;
@@ -69,6 +70,7 @@ final class FollowingVolume {
 
   FollowingVolume(Catalog catalog, long inode, LongSupplier memoryBytes) {
     this.inode = inode;
+    this.catalog = catalog;
     fs = catalog.fs;
     world = catalog.world;
     config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
@@ -115,7 +117,7 @@ final class FollowingVolume {
   }
 
   private View advance() throws AshlarException {
-    PinnedLog newest = new PinnedLog(fs.reader(inode));
+    PinnedLog newest = new PinnedLog(catalog, inode);
     Lock lock = viewLock.writeLock();
     lock.lock();
     View old = view;

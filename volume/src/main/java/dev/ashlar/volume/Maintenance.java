@@ -1,6 +1,7 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.Volume;
 import java.util.ArrayList;
@@ -23,6 +24,7 @@ final class Maintenance {
   private final Catalog catalog;
   private final World world;
   private final VolumeName name;
+  private final Policy policy;
   private final LeasedLog log;
   private final Volume volume;
   private final World.Signal wakeWriter;
@@ -40,9 +42,15 @@ final class Maintenance {
   }
 
   Maintenance(
-      Catalog catalog, VolumeName name, LeasedLog log, Volume volume, World.Signal batchFull) {
+      Catalog catalog,
+      VolumeName name,
+      Policy policy,
+      LeasedLog log,
+      Volume volume,
+      World.Signal batchFull) {
     this.catalog = catalog;
     this.name = name;
+    this.policy = policy;
     this.log = log;
     this.volume = volume;
     world = catalog.world;
@@ -88,9 +96,10 @@ final class Maintenance {
     return volume.clean(idle);
   }
 
-  /** Picks up the snapshots and resize requests that other processes made. */
+  /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh() throws AshlarException {
     volume.setSharedLogBytes(catalog.sharedLogBytes(name, log.inode()));
+    volume.setFreeSpace(catalog.gauge.measure(policy));
     long requested =
         catalog.attribute(log.inode(), Catalog.GROW_TO).map(Long::parseLong).orElse(0L);
     if (requested > volume.size()) {

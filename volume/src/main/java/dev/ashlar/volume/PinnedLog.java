@@ -2,14 +2,41 @@ package dev.ashlar.volume;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
+import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /** One committed version of a log, which stays readable whatever happens to the file. */
-record PinnedLog(FileReader reader) implements LogSource, AutoCloseable {
+final class PinnedLog implements LogSource, AutoCloseable {
+  private static final int RANGES_PER_REQUEST = 1_000;
+
+  private final FileReader reader;
+  private final KnownLosses losses;
+  private volatile boolean damaged;
+
+  PinnedLog(Catalog catalog, long inode) throws AshlarException {
+    reader = catalog.fs.reader(inode);
+    losses = new KnownLosses(catalog.fs, catalog.world, reader.attr());
+  }
+
+  FileReader reader() {
+    return reader;
+  }
+
+  /** Saves the seconds that a read would take to fail if the last {@link Footer} is lost. */
+  void checkEnd() throws AshlarException {
+    if (size() > 0 && losses.overlap(size() - 1, size())) {
+      damaged = true;
+    }
+  }
+
   @Override
   public long size() {
     return reader.size();
@@ -17,10 +44,32 @@ record PinnedLog(FileReader reader) implements LogSource, AutoCloseable {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    var _ = reader.read(offset, target);
+    if (damaged && losses.overlap(offset, offset + target.remaining())) {
+      throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
+    }
+    try {
+      var _ = reader.read(offset, target);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.DATA_LOST) {
+        damaged = true;
+        losses.invalidate();
+      }
+      throw e;
+    }
     if (target.hasRemaining()) {
       throw Blocks.corrupt("data", offset / BLOCK_BYTES);
     }
+  }
+
+  @Override
+  public List<RangeSet.Range> storedRanges() throws AshlarException {
+    RangeSet stored = new RangeSet();
+    for (long at = 0; at < size(); ) {
+      List<DataRange> page = reader.dataRanges(at, size() - at, RANGES_PER_REQUEST);
+      page.forEach(range -> stored.add(range.offset(), range.end()));
+      at = page.size() < RANGES_PER_REQUEST ? size() : page.getLast().end();
+    }
+    return stored.ranges();
   }
 
   @Override

@@ -56,7 +56,7 @@ public final class VolumeHost {
   }
 
   /**
-   * Connects a client. This takes no lease.
+   * Connects a client. This takes no lease. A volume that needs salvaging is read-only.
    *
    * @param readOnly serve the volume as it was at the first of the read-only connections
    * @param client describes the client in {@link VolumeInfo#clients}
@@ -70,6 +70,9 @@ public final class VolumeHost {
       return volume.connect(client, () -> leave(key, volume));
     } catch (AshlarException | RuntimeException e) {
       leave(key, volume);
+      if (!readOnly && e instanceof AshlarException known && known.code() == ErrorCode.DATA_LOST) {
+        return connect(name, true, client); // falls back to an earlier state, and logs that
+      }
       throw e;
     }
   }

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param origin the snapshot that this volume was cloned from
  * @param servedBy the process that has it attached for writing
  * @param clients the connections to all gateways
+ * @param damage set if the end of the log is lost; the sizes then are older, or 0 if unknown
  */
 public record VolumeInfo(
     String name,
@@ -23,7 +24,34 @@ public record VolumeInfo(
     @Nullable String origin,
     @Nullable String servedBy,
     List<Snapshot> snapshots,
-    List<Client> clients) {
+    List<Client> clients,
+    @Nullable String damage) {
+  /** Without damage. */
+  public VolumeInfo(
+      String name,
+      long sizeBytes,
+      long usedBytes,
+      long storedBytes,
+      String policy,
+      String modified,
+      @Nullable String origin,
+      @Nullable String servedBy,
+      List<Snapshot> snapshots,
+      List<Client> clients) {
+    this(
+        name,
+        sizeBytes,
+        usedBytes,
+        storedBytes,
+        policy,
+        modified,
+        origin,
+        servedBy,
+        snapshots,
+        clients,
+        null);
+  }
+
   /** Without clients. */
   public VolumeInfo(
       String name,
@@ -60,6 +88,11 @@ public record VolumeInfo(
   /**
    * @param name without the name of the volume
    * @param created ISO 8601
+   * @param freesBytes an estimate of what removing it would free, before encoding; null if unknown
    */
-  public record Snapshot(String name, String created) {}
+  public record Snapshot(String name, String created, @Nullable Long freesBytes) {
+    public Snapshot(String name, String created) {
+      this(name, created, null);
+    }
+  }
 }

@@ -1,33 +1,35 @@
 package dev.ashlar.volume;
 
-import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
-
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The volumes of a cluster. Each is one log file; a snapshot or clone is a clone of that file, and
  * the file's lease admits one writer. Thread-safe.
  */
 public final class Volumes {
+  private static final Logger LOG = LoggerFactory.getLogger(Volumes.class);
+
   /** Memory for the buffered writes and cached map pages of a process. */
   public static final long DEFAULT_MEMORY_BYTES = 160L << 20;
 
@@ -76,34 +78,18 @@ public final class Volumes {
   }
 
   public VolumeInfo info(VolumeName name) throws AshlarException {
-    long inode = identity(name);
-    try (PinnedLog log = new PinnedLog(fs.reader(inode))) {
-      Footer footer = Footer.readLast(log);
-      Attr file = log.reader().attr();
-      List<VolumeInfo.Snapshot> snapshots =
-          catalog.snapshots(name).stream()
-              .sorted(Comparator.comparingLong(entry -> entry.attr().inode()))
-              .map(entry ->
-                  new VolumeInfo.Snapshot(
-                      entry.name().substring(entry.name().indexOf('@') + 1),
-                      modified(entry.attr())))
-              .toList();
-      return new VolumeInfo(
-          name.toString(),
-          footer.volumeBytes(),
-          footer.mappedBlocks() * BLOCK_BYTES,
-          footer.logBlocks() * BLOCK_BYTES,
-          file.policy(),
-          modified(file),
-          catalog.attribute(inode, Catalog.ORIGIN).orElse(null),
-          catalog.writer(inode).orElse(null),
-          snapshots,
-          new ClientRegistry(catalog).clients(inode));
-    }
+    return new Inspector(catalog).info(name, false);
   }
 
-  private static String modified(Attr file) {
-    return Instant.EPOCH.plusNanos(file.modifiedNs()).truncatedTo(ChronoUnit.SECONDS).toString();
+  /** Like {@link #info}, but slower: also estimates what removing each snapshot would free. */
+  public VolumeInfo infoWithSavings(VolumeName name) throws AshlarException {
+    return new Inspector(catalog).info(name, true);
+  }
+
+  /** Finds what the loss of the chunks with some ids costs the readers of a volume or snapshot. */
+  public Salvage.Report locateLoss(VolumeName name, LongPredicate lostChunks)
+      throws AshlarException {
+    return new Inspector(catalog).loss(name, lostChunks);
   }
 
   /**
@@ -149,13 +135,29 @@ public final class Volumes {
     return attacher;
   }
 
-  /** Attaches a snapshot, or a volume as of its last commit. Later writes are not visible. */
+  /**
+   * Attaches a snapshot, or a volume as of its last commit. Later writes are not visible. After a
+   * loss this is the newest consistent state; see {@link AttachedVolume#damage}.
+   */
   public AttachedVolume attachReadOnly(VolumeName name, LongSupplier memoryBytes)
       throws AshlarException {
-    PinnedLog log = new PinnedLog(fs.reader(identity(name)));
+    AttachedVolume volume = attachReadOnly(name, memoryBytes, false);
+    volume.damage().ifPresent(d -> LOG.warn("{} is damaged. {}", name.title(), d.describe()));
+    return volume;
+  }
+
+  /**
+   * The same, but it is left to the caller to report {@link AttachedVolume#damage}.
+   *
+   * @param keepLaterWrites also show writes that followed lost ones, at the cost of consistency
+   */
+  public AttachedVolume attachReadOnly(
+      VolumeName name, LongSupplier memoryBytes, boolean keepLaterWrites) throws AshlarException {
+    PinnedLog log = new PinnedLog(catalog, identity(name));
     try {
-      Volume volume =
-          Volume.openReadOnly(log, VolumeConfig.standard(world, 0, memoryBytes, () -> {}));
+      log.checkEnd();
+      VolumeConfig config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
+      Volume volume = Volume.openWithFallback(log, config, keepLaterWrites);
       return new AttachedVolume(volume, world, ioTimeout, log::close, null);
     } catch (AshlarException | RuntimeException e) {
       log.close();
@@ -167,7 +169,12 @@ public final class Volumes {
   public void resize(VolumeName name, long size, boolean allowShrinking) throws AshlarException {
     requireKind(name, false);
     Volume.checkSize(size);
-    long current = info(name).sizeBytes();
+    VolumeInfo info = info(name);
+    if (info.damage() != null) {
+      throw new AshlarException(
+          ErrorCode.DATA_LOST, name.title() + " is damaged. " + info.damage());
+    }
+    long current = info.sizeBytes();
     if (size > current) {
       grow(name, size);
     } else if (size < current) {
@@ -280,6 +287,55 @@ public final class Volumes {
       }
       old.checkLease();
       file.publish(name, true);
+    }
+  }
+
+  /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
+  public Optional<String> salvageJournal(VolumeName name) throws AshlarException {
+    long inode = identity(name);
+    try (PinnedLog _ = new PinnedLog(catalog, inode)) {
+      return Optional.empty();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST) {
+        throw e;
+      }
+      return Optional.of(fs.salvageJournal(inode));
+    }
+  }
+
+  /**
+   * Atomically replaces a detached volume by what is left of it. Lost blocks become zeros.
+   *
+   * @param keepLaterWrites also keep writes that followed lost ones, at the cost of consistency
+   * @param progress receives the bytes read, which are all of the log
+   * @return empty if nothing is lost, in which case nothing was changed
+   */
+  public Optional<Salvage.Report> salvage(
+      VolumeName name, boolean keepLaterWrites, LongConsumer progress) throws AshlarException {
+    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
+        PinnedLog source = new PinnedLog(catalog, old.inode())) {
+      source.checkEnd();
+      RangeSet suspect = Salvage.survey(source, progress);
+      if (suspect.isEmpty()) {
+        return Optional.empty();
+      }
+      long reserve = catalog.gauge.reserveBytes(Policy.parse(source.reader().attr().policy()));
+      VolumeConfig config =
+          VolumeConfig.standard(world, reserve, () -> DEFAULT_MEMORY_BYTES, () -> {});
+      try (Unfinished file = new Unfinished(name);
+          LeasedLog copy = attacher.leaseNew(name, cloneLog(name, file.name))) {
+        Salvage.Report report = Salvage.repair(source, copy, suspect, config, keepLaterWrites);
+        for (String attribute : List.of(Catalog.ORIGIN, Catalog.ORIGIN_BYTES)) {
+          Optional<String> value = catalog.attribute(old.inode(), attribute);
+          if (value.isPresent()) {
+            catalog.setAttribute(copy.inode(), attribute, value.get());
+          }
+        }
+        copy.endChunk();
+        old.checkLease();
+        file.publish(name, true);
+        return Optional.of(report);
+      }
     }
   }
 

@@ -27,6 +27,8 @@ import org.slf4j.LoggerFactory;
  * be called afterwards.
  */
 final class StoreCore {
+  private static final long MAX_RESERVE_BYTES = 1L << 30;
+
   private static final Logger LOG = LoggerFactory.getLogger(StoreCore.class);
 
   /** Blocks being written at one time; each costs memory until it is sealed or deleted. */
@@ -53,6 +55,7 @@ final class StoreCore {
   private final ArrayDeque<Extent> unpunched = new ArrayDeque<>();
   private long indexed;
   private boolean changed;
+  private int headroom;
 
   /** Whether a row was changed or removed that readers may remember. */
   private boolean outdated;
@@ -574,10 +577,18 @@ final class StoreCore {
     return Math.clamp(options.reserveBytes() - options.segmentBytes(), 0, most);
   }
 
-  /** Space for the largest block, but at most an eighth of a small disk. */
-  private int headroom() {
-    long capacity = options.capacityBytes() > 0 ? options.capacityBytes() : Long.MAX_VALUE;
-    return (int) Math.min(BlockLayout.BLOCK_BYTES, capacity / 8);
+  /**
+   * What ordinary writes leave to those that free space: the largest block and the masters'
+   * reserve, which a fast writer would overrun between two heartbeats. At most an eighth of a
+   * limited disk.
+   */
+  private int headroom() throws IOException {
+    if (headroom == 0) {
+      long limit = options.capacityBytes() > 0 ? options.capacityBytes() : Long.MAX_VALUE;
+      long reserve = Math.min(MAX_RESERVE_BYTES, Math.min(limit, log.totalBytes()) / 50);
+      headroom = (int) Math.min(BlockLayout.BLOCK_BYTES + reserve, limit / 8);
+    }
+    return headroom;
   }
 
   /** Refuses new data while deletions can still be recorded. */

@@ -1,13 +1,22 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.fsck.VolumeLoss;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** All commands of this package, as the help page shows them. */
 public final class ClientCommands {
   private ClientCommands() {}
 
   public static List<Program.Section> sections() {
+    return sections(null);
+  }
+
+  /**
+   * @param volumes lets fsck name the lost offsets of volumes
+   */
+  public static List<Program.Section> sections(VolumeLoss.@Nullable Locator volumes) {
     return List.of(
         new Program.Section(
             "Files",
@@ -34,7 +43,7 @@ public final class ClientCommands {
                 new StatusCommand(),
                 new HealthCommand(),
                 new RiskCommand(),
-                new FsckCommand(),
+                new FsckCommand(volumes),
                 new UpgradeCommand(),
                 new ScrubCommand(),
                 new JournalsCommand(),

@@ -13,6 +13,7 @@ import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.cli.fsck.RollbackFindings;
+import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.Paths;
@@ -32,6 +33,18 @@ import org.jspecify.annotations.Nullable;
 
 /** fsck: metadata against blocks. */
 public final class FsckCommand implements CliCommand {
+  private static final int PRINTED_RANGES = 20;
+
+  private final VolumeLoss.@Nullable Locator volumes;
+
+  public FsckCommand() {
+    this(null);
+  }
+
+  FsckCommand(VolumeLoss.@Nullable Locator volumes) {
+    this.volumes = volumes;
+  }
+
   @Override
   public String name() {
     return "fsck";
@@ -83,9 +96,13 @@ public final class FsckCommand implements CliCommand {
               Paths.normalize(path),
               operands.isEmpty() ? null : below(fsck, connection.files(), path),
               in.has("verify"));
+      if (volumes != null) {
+        report = report.withVolumes(VolumeLoss.find(connection.fs(), report.problems(), volumes));
+      }
       if (in.has("json")) {
         Json.printPretty(report, terminal.out());
       } else {
+        report.volumes().forEach(loss -> print(loss, terminal.out()));
         print(report, terminal.out());
         RollbackFindings.print(connection.fs(), report, terminal.out());
       }
@@ -112,6 +129,20 @@ public final class FsckCommand implements CliCommand {
           .append(')');
     }
     progress.say(Terminal.harmless(line.toString()));
+  }
+
+  private static void print(VolumeLoss loss, PrintStream out) {
+    String subject = "volume " + Terminal.harmless(loss.name()) + ": ";
+    loss.lost().stream()
+        .limit(PRINTED_RANGES)
+        .map(range -> "volume bytes " + range.offset() + " to " + (range.offset() + range.length()))
+        .forEach(range -> out.println(subject + range + " are lost"));
+    if (loss.lost().size() > PRINTED_RANGES) {
+      out.println(subject + (loss.lost().size() - PRINTED_RANGES) + " more ranges; see --json");
+    }
+    if (!loss.detail().isEmpty()) {
+      out.println(subject + Terminal.harmless(loss.detail()));
+    }
   }
 
   static void print(FsckReport r, PrintStream out) {

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -21,14 +22,19 @@ import org.jspecify.annotations.Nullable;
  * fields.
  *
  * @param mayFail null if no leader could tell
+ * @param volumes null until the leader has counted them
  */
 record HealthView(
-    HealthReason.Severity verdict, List<HealthReason> reasons, @Nullable Tolerance mayFail) {
+    HealthReason.Severity verdict,
+    List<HealthReason> reasons,
+    @Nullable Tolerance mayFail,
+    HealthReport.@Nullable Provisioning volumes) {
   /** Asks the leader. A failure to get an answer is itself a verdict. */
   static HealthView fetch(AshlarFileSystem fs) {
     try {
       HealthReport report = fs.health();
-      return new HealthView(report.verdict(), report.reasons(), report.tolerance());
+      return new HealthView(
+          report.verdict(), report.reasons(), report.tolerance(), report.volumes());
     } catch (AshlarException e) {
       return e.code() == ErrorCode.UNSUPPORTED_VERSION ? ofOlderLeader(fs) : failed(e);
     }
@@ -82,7 +88,7 @@ record HealthView(
   }
 
   private static HealthView of(HealthReason reason) {
-    return new HealthView(reason.severity(), List.of(reason), null);
+    return new HealthView(reason.severity(), List.of(reason), null, null);
   }
 
   int exitCode() {
@@ -118,6 +124,16 @@ record HealthView(
           Plural.of(mayFail.hosts(), "host"),
           Plural.of(mayFail.domains(), "domain"),
           Plural.of(mayFail.masters(), "master"));
+    }
+    if (volumes != null && volumes.count() > 0) {
+      out.printf(
+          "volumes     %s of %s, %s allocated; %s%n",
+          volumes.count(),
+          Sizes.human(volumes.sizeBytes()),
+          Sizes.human(volumes.usedBytes()),
+          volumes.overcommittedBytes() == 0
+              ? "not overcommitted"
+              : "overcommitted by " + Sizes.human(volumes.overcommittedBytes()));
     }
   }
 }

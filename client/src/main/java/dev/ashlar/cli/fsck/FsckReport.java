@@ -16,6 +16,7 @@ import java.util.Map;
  * @param verifiedBytes read for that
  * @param counts problems of each kind, all of them
  * @param problems every LOST and AWAY, and the first thousand others
+ * @param volumes what the LOST problems mean for volumes and snapshots
  */
 public record FsckReport(
     boolean clean,
@@ -30,4 +31,55 @@ public record FsckReport(
     long verifiedChunks,
     long verifiedBytes,
     Map<Problem.Kind, Long> counts,
-    List<Problem> problems) {}
+    List<Problem> problems,
+    List<VolumeLoss> volumes) {
+  /** Without volumes. */
+  public FsckReport(
+      boolean clean,
+      String path,
+      long files,
+      long chunks,
+      long blocks,
+      long bytes,
+      long staged,
+      long pendingDeletion,
+      boolean verified,
+      long verifiedChunks,
+      long verifiedBytes,
+      Map<Problem.Kind, Long> counts,
+      List<Problem> problems) {
+    this(
+        clean,
+        path,
+        files,
+        chunks,
+        blocks,
+        bytes,
+        staged,
+        pendingDeletion,
+        verified,
+        verifiedChunks,
+        verifiedBytes,
+        counts,
+        problems,
+        List.of());
+  }
+
+  public FsckReport withVolumes(List<VolumeLoss> losses) {
+    return new FsckReport(
+        clean,
+        path,
+        files,
+        chunks,
+        blocks,
+        bytes,
+        staged,
+        pendingDeletion,
+        verified,
+        verifiedChunks,
+        verifiedBytes,
+        counts,
+        problems,
+        losses);
+  }
+}

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
@@ -30,6 +31,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,6 +63,7 @@ public final class HealthMonitor {
   private long loggedNs;
   private boolean heardAll;
   private volatile boolean warm;
+  private volatile HealthReport.@Nullable Provisioning volumes;
 
   HealthMonitor(
       Metadata metadata, Liveness liveness, Timing timing, Supplier<ClusterStatus> status) {
@@ -87,6 +90,11 @@ public final class HealthMonitor {
             "The cluster runs at feature level %s of %s, so newer features are disabled"
                 .formatted(level, FeatureLevel.LATEST),
             "Update all masters and chunk servers, then run 'ashlar upgrade'"));
+  }
+
+  /** Takes the totals of all volumes, whose sizes are not in the metadata. */
+  public void reportVolumes(HealthReport.Provisioning totals) {
+    volumes = totals;
   }
 
   /** Adds a source of reasons to every later report. */
@@ -165,8 +173,12 @@ public final class HealthMonitor {
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
     reasons.addAll(StatusChecks.reasons(current, view));
     reasons.addAll(tolerance.reasons());
+    MasterReply.Space space = metadata.read(txn -> Topology.load(txn).space(view));
+    HealthReport.Provisioning counted = volumes;
+    counted = counted == null ? null : counted.withFreeBytes(space.usableFreeBytes());
+    reasons.addAll(CapacityChecks.reasons(space, counted));
     return new HealthReport(
-        condense(reasons), tolerance.figures(StatusChecks.spareMasters(current)));
+        condense(reasons), tolerance.figures(StatusChecks.spareMasters(current)), counted);
   }
 
   /** Puts errors first, and replaces the excess reasons of a code by their count. */

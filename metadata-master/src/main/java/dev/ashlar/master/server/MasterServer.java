@@ -9,6 +9,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
@@ -216,6 +217,13 @@ public final class MasterServer implements AutoCloseable {
   /** This master's own view of the masters, without servers and disks. Empty while it starts. */
   public Optional<ClusterStatus> raftStatus() {
     return Optional.ofNullable(closed ? null : node).map(n -> n.status().of(null));
+  }
+
+  /** Gives the health check the totals of all volumes. Ignored unless this master leads. */
+  public void reportVolumes(HealthReport.Provisioning totals) {
+    Optional.ofNullable(node)
+        .map(n -> n.leadership().leader())
+        .ifPresent(leader -> leader.health().reportVolumes(totals));
   }
 
   /** Whether this master leads and serves. */

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -23,8 +24,13 @@ import org.jspecify.annotations.Nullable;
  * The JSON of {@code /api/volumes}.
  *
  * @param next the {@code after} of the next page, null on the last
+ * @param totals of all volumes; null until the leader has counted them
  */
-record VolumesView(int total, List<Row> volumes, @Nullable String next) {
+record VolumesView(
+    int total,
+    List<Row> volumes,
+    @Nullable String next,
+    HealthReport.@Nullable Provisioning totals) {
   private static final int PAGE = 25;
   private static final Duration TIMEOUT = Duration.ofSeconds(8);
 
@@ -42,7 +48,10 @@ record VolumesView(int total, List<Row> volumes, @Nullable String next) {
         all.stream().filter(name -> name.volume().compareTo(after) > 0).limit(PAGE).toList();
     boolean last = page.isEmpty() || page.getLast().equals(all.getLast());
     return new VolumesView(
-        all.size(), describe(volumes, page), last ? null : page.getLast().volume());
+        all.size(),
+        describe(volumes, page),
+        last ? null : page.getLast().volume(),
+        fs.health().volumes());
   }
 
   private static List<Row> describe(Volumes volumes, List<VolumeName> names)

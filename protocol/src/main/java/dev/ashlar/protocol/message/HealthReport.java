@@ -3,13 +3,39 @@ package dev.ashlar.protocol.message;
 import dev.ashlar.protocol.message.HealthReason.Severity;
 import java.util.Comparator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The health of a cluster.
  *
  * @param reasons most severe first; empty if the cluster is healthy
+ * @param volumes null until the leader has counted them
  */
-public record HealthReport(List<HealthReason> reasons, Tolerance tolerance) {
+public record HealthReport(
+    List<HealthReason> reasons, Tolerance tolerance, @Nullable Provisioning volumes) {
+  /** Without volumes. */
+  public HealthReport(List<HealthReason> reasons, Tolerance tolerance) {
+    this(reasons, tolerance, null);
+  }
+
+  /**
+   * How much space the thin volumes have been promised, before encoding.
+   *
+   * @param usedBytes their allocated blocks
+   * @param overcommittedBytes by how much their unallocated blocks exceed the free space
+   */
+  public record Provisioning(long count, long sizeBytes, long usedBytes, long overcommittedBytes) {
+    /** On a cluster without free space. */
+    public Provisioning(long count, long sizeBytes, long usedBytes) {
+      this(count, sizeBytes, usedBytes, Math.max(0, sizeBytes - usedBytes));
+    }
+
+    public Provisioning withFreeBytes(long free) {
+      return new Provisioning(
+          count, sizeBytes, usedBytes, Math.max(0, sizeBytes - usedBytes - free));
+    }
+  }
+
   /**
    * How many more units may fail at once, whichever they are, with all data still readable. The
    * figures for disks, hosts and domains are alternatives; they do not add up.

@@ -11,6 +11,8 @@ import dev.ashlar.volume.RawImages;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Damage;
+import dev.ashlar.volume.engine.LenientReader;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -26,15 +28,35 @@ record ImageExport(Volumes volumes, Terminal terminal) {
       new VolumeAction(
           "export NAME[@SNAP] FILE",
           "write a sparse raw image; '-' is standard output",
-          List.of(),
+          List.of(
+              VolumeAction.flag(
+                  "skip-errors",
+                  "write everything readable, with zeros for lost blocks; exits 1 if any is lost")),
           call ->
               new ImageExport(call.volumes(), call.terminal())
-                  .exportImage(call.name(0), call.operand(1)));
+                  .exportImage(call.name(0), call.operand(1), call.has("skip-errors")));
 
   /** Returns the exit code. */
-  int exportImage(VolumeName name, String file) throws IOException {
-    try (AttachedVolume volume = volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES);
-        Progress progress = Progress.start("export", terminal)) {
+  int exportImage(VolumeName name, String file, boolean skipErrors) throws IOException {
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors)) {
+      LenientReader lenient = new LenientReader(volume);
+      int exit = write(skipErrors ? lenient : volume, file);
+      LostRanges.print(lenient.lost(), terminal.err());
+      Damage damage = volume.damage().orElse(null);
+      if (damage != null) {
+        terminal.err().println("ashlar volume: " + name + " is damaged. " + damage.describe());
+      }
+      boolean incomplete =
+          !lenient.lost().isEmpty()
+              || (damage != null
+                  && (!damage.isConsistent() || (skipErrors && damage.droppedBytes() > 0)));
+      return exit == ExitCode.GOOD && incomplete ? ExitCode.FAILED : exit;
+    }
+  }
+
+  private int write(BlockDevice volume, String file) throws IOException {
+    try (Progress progress = Progress.start("export", terminal)) {
       progress.expect(1, volume.size());
       if (file.equals(VolumeCall.STANDARD_STREAM)) {
         return exportToStandardOutput(volume, progress);

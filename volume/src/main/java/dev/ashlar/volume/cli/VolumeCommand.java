@@ -61,7 +61,8 @@ public final class VolumeCommand implements CliCommand {
               VolumeCommand::detach,
               VolumeAction.flag("force", "required, because the clients lose their disk")),
           ImageImport.ACTION,
-          ImageExport.ACTION);
+          ImageExport.ACTION,
+          SalvageAction.ACTION);
 
   private final List<VolumeAction> actions;
 

@@ -31,6 +31,10 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
         }
       }
     }
+    all.stream()
+        .filter(info -> info.damage() != null)
+        .forEach(
+            info -> terminal.err().println("ashlar volume: " + info.name() + ": " + info.damage()));
     if (json) {
       terminal.out().println(Json.pretty(all));
       return exit;
@@ -58,7 +62,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   }
 
   void info(VolumeName name) throws AshlarException {
-    VolumeInfo info = volumes.info(name);
+    VolumeInfo info = volumes.infoWithSavings(name);
     if (json) {
       terminal.out().println(Json.pretty(info));
       return;
@@ -69,6 +73,9 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
     line("Policy:", info.policy());
     line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
+    if (info.damage() != null) {
+      line("Damage:", terminal.printable(info.damage()));
+    }
     line("Clients:", Integer.toString(info.clients().size()));
     info.clients().forEach(client -> line("", terminal.printable(describe(client))));
     if (!name.isSnapshot()) {
@@ -79,7 +86,14 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
           .forEach(snapshot ->
               line(
                   "",
-                  snapshot.created() + "  " + name + "@" + terminal.printable(snapshot.name())));
+                  snapshot.created()
+                      + "  "
+                      + name
+                      + "@"
+                      + terminal.printable(snapshot.name())
+                      + (snapshot.freesBytes() == null
+                          ? ""
+                          : "  (removing it frees " + Sizes.human(snapshot.freesBytes()) + ")")));
     }
   }
 

@@ -8,12 +8,11 @@ import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.LogWriter;
-import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
-import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
@@ -23,20 +22,20 @@ import org.slf4j.LoggerFactory;
  * Reclaims the space of overwritten and trimmed blocks. It copies the live blocks of the emptiest
  * segment to the end of the log, and then a checkpoint punches the segment out.
  *
- * <p>Cleaning starts when garbage exceeds {@link #TARGET} of the live data. Above {@link #LIMIT},
- * writers clean too and may write half of what is freed, so they are slowed but never refused.
+ * <p>The {@link CleaningPolicy} says when. Above its limit, writers clean too and may write a third
+ * of what is freed, so they are slowed but never refused.
  */
 final class Cleaner {
   private static final Logger LOG = LoggerFactory.getLogger(Cleaner.class);
-  private static final double TARGET = 0.28;
-  private static final double LIMIT = 0.40;
 
-  /** Under load, a checkpoint must free this many times its own size. */
-  private static final int CHECKPOINT_PAYOFF = 8;
+  /** More than two, because a flushed write of one block also appends a footer. */
+  private static final int FREED_PER_CREDIT = 3;
+
+  /** Bounds a write's wait where cleaning gains next to nothing. */
+  private static final int MAX_STEPS_PER_WRITE = 256;
 
   private final VolumeState state;
   private final LogWriter writer;
-  private final int segmentBlocks;
 
   /** Held for one step, and taken before the locks of the writer and the state. */
   private final ReentrantLock stepLock = new ReentrantLock(true);
@@ -44,7 +43,7 @@ final class Cleaner {
   /** The blocks that may be written before the garbage is checked again. */
   private final AtomicLong credit = new AtomicLong();
 
-  private final Set<Long> unreadable = new HashSet<>();
+  private final Set<Long> unreadable = ConcurrentHashMap.newKeySet();
   private volatile long sharedEnd;
   private ByteBuffer window = ByteBuffer.allocate(0);
 
@@ -53,14 +52,29 @@ final class Cleaner {
 
   private long victimEnd;
 
+  /** Freed blocks that have not become credit yet. */
+  private long freed;
+
   Cleaner(VolumeState state, LogWriter writer) {
     this.state = state;
     this.writer = writer;
-    segmentBlocks = state.segments.segmentBlocks();
   }
 
   void setSharedEnd(long position) {
     sharedEnd = position;
+  }
+
+  boolean isCopying() {
+    stepLock.lock();
+    try {
+      return victimEnd > victimStart;
+    } finally {
+      stepLock.unlock();
+    }
+  }
+
+  boolean isShared(long position) {
+    return position < sharedEnd;
   }
 
   /** Admits a write, after cleaning on the caller's thread if there is too much garbage. */
@@ -70,15 +84,17 @@ final class Cleaner {
     }
     stepLock.lock();
     try {
-      while (credit.get() < 0) {
-        SegmentTable.Usage usage = usage();
-        long limit = Math.max((long) (usage.live() * LIMIT), 3L * segmentBlocks);
-        long headroom = limit - usage.garbage() - usage.reclaimable();
-        if (headroom > 0 || !step(false)) {
+      for (int steps = 0; credit.get() < 0; ) {
+        long headroom = policy().headroom();
+        if (headroom > 0 || ++steps > MAX_STEPS_PER_WRITE || !step(false)) {
           // Half, because a flushed write of one block also appends a footer.
-          credit.set(Math.max(headroom / 2, state.config.batchBlocks()));
+          credit.set(
+              Math.max(Math.min(headroom, state.segmentFill) / 2, state.config.batchBlocks()));
         }
       }
+    } catch (AshlarException e) {
+      credit.addAndGet(blocks);
+      throw e;
     } finally {
       stepLock.unlock();
     }
@@ -92,41 +108,39 @@ final class Cleaner {
         copyWindow();
         return true;
       }
-      return chooseWork(idle || writer.isFull());
+      return chooseWork(idle);
     } finally {
       stepLock.unlock();
     }
   }
 
-  private SegmentTable.Usage usage() throws AshlarException {
-    // A copy that exhausted the reserve of a full cluster would block the trims behind it.
-    long space = writer.isFull() ? state.config.reserveBytes() / 2 / BLOCK_BYTES : segmentBlocks;
-    return state.locked(() -> state.segments.usage(sharedEnd, unreadable, space));
+  /** Whether cleaning, or the deletions that it has caused, will soon free a fair amount. */
+  boolean expectsSpace() throws AshlarException {
+    return policy().expectsSpace();
   }
 
-  private boolean chooseWork(boolean thorough) throws AshlarException {
-    SegmentTable.Usage usage = usage();
-    long tolerated = thorough ? Math.max(16, segmentBlocks / 32) : 2L * segmentBlocks;
-    double target = writer.isFull() ? 0 : TARGET;
-    boolean copy =
-        usage.victim() >= 0
-            && usage.garbage() > Math.max(tolerated, (long) (usage.live() * target));
-    long cost = state.locked(state::checkpointBlocks);
-    boolean urgent = writer.isFull() || (thorough && !copy);
-    if (usage.reclaimable() > (urgent ? 0 : cost * CHECKPOINT_PAYOFF)) {
+  private CleaningPolicy policy() throws AshlarException {
+    return state.locked(() -> new CleaningPolicy(state, writer.isFull(), sharedEnd, unreadable));
+  }
+
+  private boolean chooseWork(boolean idle) throws AshlarException {
+    CleaningPolicy policy = policy();
+    if (policy.shouldCheckpoint(idle)) {
       writer.makeRoom();
       state.change(state::checkpoint);
-      if (thorough) {
+      if (idle || policy.isShortOfSpace()) {
         writer.flush();
       }
       return true;
     }
-    if (copy) {
-      begin(usage.victim());
-    } else if (thorough) {
+    if (policy.shouldCopy(idle)) {
+      begin(policy.victim());
+      return true;
+    }
+    if (idle) {
       window = ByteBuffer.allocate(0);
     }
-    return copy;
+    return false;
   }
 
   private void begin(long victim) throws AshlarException {
@@ -163,7 +177,11 @@ final class Cleaner {
           break;
         }
         int copied = copyBatch(footer, start);
-        long earned = (victimEnd - footer.start() - copied) / 2;
+        // Obsolete pages earn nothing, because cleaning itself keeps making them.
+        boolean pages = footer.entries().stream().anyMatch(e -> e.kind() == LogEntry.Kind.MAP_PAGE);
+        freed += pages ? 0 : victimEnd - footer.start() - copied;
+        long earned = freed / FREED_PER_CREDIT;
+        freed %= FREED_PER_CREDIT;
         credit.updateAndGet(now -> now > state.config.batchBlocks() ? now : now + earned);
         victimEnd = footer.start();
       }

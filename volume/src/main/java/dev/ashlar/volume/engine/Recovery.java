@@ -8,7 +8,6 @@ import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.NumberList;
-import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -69,8 +68,7 @@ final class Recovery {
     return true;
   }
 
-  private static NumberList readManifest(LogSource log, List<Footer> batches)
-      throws AshlarException {
+  static NumberList readManifest(LogSource log, List<Footer> batches) throws AshlarException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     for (Footer footer : batches) {
       List<LogEntry> entries = footer.entries();
@@ -91,12 +89,7 @@ final class Recovery {
     for (LogEntry entry : footer.entries()) {
       boolean isData = entry.kind() == LogEntry.Kind.DATA;
       if (isData || entry.kind() == LogEntry.Kind.TRIM) {
-        for (int done = 0; done < entry.count(); ) {
-          BlockMap.Cursor cursor = state.map.seek(entry.block() + done);
-          int count = cursor.reach(entry.count() - done);
-          cursor.assign(count, isData ? position + done : Extent.UNMAPPED);
-          done += count;
-        }
+        state.map.assign(entry.block(), entry.count(), isData ? position : Extent.UNMAPPED);
       }
       position += entry.payloadBlocks();
     }

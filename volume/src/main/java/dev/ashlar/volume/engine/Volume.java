@@ -11,7 +11,12 @@ import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A log-structured block device. Callers do any work that they would otherwise wait for, so it is
@@ -21,15 +26,23 @@ import org.jspecify.annotations.Nullable;
 public final class Volume implements BlockDevice {
   public static final long MAX_BYTES = 64L << 40;
 
-  private final VolumeState state;
-  private final VolumeReader reader;
+  /** Writes are admitted in pieces of this size. */
+  private static final int WRITE_PIECE_BYTES = 1 << 20;
+
+  private static final Logger LOG = LoggerFactory.getLogger(Volume.class);
+
+  /** Replaced only in a read-only volume, when a map page turns out to be lost. */
+  private volatile VolumeState state;
+
+  private volatile @Nullable Damage damage;
+  private final ReentrantLock rebuilding = new ReentrantLock();
+  private boolean rebuildsLostPages;
   private final @Nullable WritePath writePath;
 
-  private record WritePath(LogWriter writer, Cleaner cleaner) {}
+  private record WritePath(LogWriter writer, Cleaner cleaner, FullClusterAdmission admission) {}
 
-  private Volume(VolumeState state, @Nullable LogFile file) {
+  Volume(VolumeState state, @Nullable LogFile file) {
     this.state = state;
-    reader = new VolumeReader(state);
     if (file == null) {
       writePath = null;
     } else {
@@ -37,7 +50,8 @@ public final class Volume implements BlockDevice {
       LogWriter writer =
           new LogWriter(
               file, state.tail, state.segments, state.lock, config::bufferBytes, config.clock());
-      writePath = new WritePath(writer, new Cleaner(state, writer));
+      Cleaner cleaner = new Cleaner(state, writer);
+      writePath = new WritePath(writer, cleaner, new FullClusterAdmission(state, writer, cleaner));
     }
   }
 
@@ -51,12 +65,82 @@ public final class Volume implements BlockDevice {
     return volume;
   }
 
+  /** Fails with DATA_LOST if the last acknowledged state cannot be recovered. */
   public static Volume open(LogFile file, VolumeConfig config) throws AshlarException {
-    return new Volume(Recovery.recover(file, config), file);
+    try {
+      return new Volume(Recovery.recover(file, config), file);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST) {
+        throw e;
+      }
+      throw new AshlarException(
+          ErrorCode.DATA_LOST,
+          "The volume cannot be written because recent parts of its log are lost. Bring back the"
+              + " failed disks, or run 'ashlar volume salvage NAME' (for a snapshot, on a clone)",
+          e);
+    }
   }
 
   public static Volume openReadOnly(LogSource log, VolumeConfig config) throws AshlarException {
     return new Volume(Recovery.recover(log, config), null);
+  }
+
+  /**
+   * Like {@link #openReadOnly}, but after a loss it falls back to the newest consistent state and
+   * rebuilds lost map pages. The caller must pass {@link #damage} on to the user.
+   *
+   * @param keepLaterWrites also apply writes that follow lost ones, at the cost of consistency
+   */
+  public static Volume openWithFallback(LogSource log, VolumeConfig config, boolean keepLaterWrites)
+      throws AshlarException {
+    Volume volume;
+    try {
+      volume = openReadOnly(log, config);
+      volume.rebuildsLostPages = true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST) {
+        throw e;
+      }
+      var result = FallbackRecovery.recover(new DamagedLog(log), config, keepLaterWrites);
+      volume = new Volume(result.state(), null);
+      volume.damage = result.damage();
+    }
+    return volume;
+  }
+
+  /** How this volume differs from its last acknowledged state, as far as reads have shown. */
+  public Optional<Damage> damage() {
+    return Optional.ofNullable(damage);
+  }
+
+  @FunctionalInterface
+  private interface Query<T> {
+    T run(VolumeState state) throws AshlarException;
+  }
+
+  /** Runs a query of a range, once more if that takes rebuilding the map. */
+  private <T> T query(long offset, long length, Query<T> query) throws AshlarException {
+    checkRange(offset, length);
+    VolumeState used = state;
+    try {
+      return query.run(used);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST || !rebuildsLostPages || !used.map.hasMetLostPage()) {
+        throw e;
+      }
+    }
+    rebuilding.lock();
+    try {
+      if (state == used) {
+        var result = FallbackRecovery.recover(new DamagedLog(used.source), used.config, true);
+        damage = result.damage();
+        state = result.state();
+        LOG.warn("Part of the block map of a volume is lost. {}", result.damage().describe());
+      }
+    } finally {
+      rebuilding.unlock();
+    }
+    return query.run(state);
   }
 
   /**
@@ -65,7 +149,7 @@ public final class Volume implements BlockDevice {
    * may have punched the log.
    */
   public boolean catchUp() throws AshlarException {
-    return Recovery.catchUp(state);
+    return damage == null && Recovery.catchUp(state);
   }
 
   /** Fails with INVALID if no volume can have this size. */
@@ -89,18 +173,43 @@ public final class Volume implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    checkRange(offset, target.remaining());
-    reader.read(offset, target);
+    var _ =
+        query(
+            offset,
+            target.remaining(),
+            current -> {
+              new VolumeReader(current).read(offset, target);
+              return true;
+            });
   }
 
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
     WritePath path = writable();
     checkRange(offset, source.remaining());
-    path.cleaner.admit(Blocks.covering(source.remaining()));
+    try {
+      for (int done = 0; done < source.remaining(); ) {
+        long at = offset + done;
+        int length = pieceLength(at, source.remaining() - done);
+        path.admission.admit(at, length);
+        path.cleaner.admit(Blocks.covering(length));
+        append(at, source.slice(source.position() + done, length));
+        done += length;
+      }
+    } catch (AshlarException e) {
+      throw VolumeReader.inVolumeTerms(e, offset, source.remaining());
+    }
+  }
+
+  /** How much of a write is admitted at once. */
+  public static int pieceLength(long offset, int remaining) {
+    return Math.min(remaining, WRITE_PIECE_BYTES - (int) (offset % BLOCK_BYTES));
+  }
+
+  /** Writes without regard to garbage and free space. */
+  void append(long offset, ByteBuffer source) throws AshlarException {
     for (ByteBuffer rest = source.slice(); rest.hasRemaining(); ) {
-      path.writer.makeRoom();
-      path.writer.requireSpace();
+      writable().writer.makeRoom();
       long at = offset + rest.position();
       int bytes = Math.min(rest.remaining(), BLOCK_BYTES - (int) (at % BLOCK_BYTES));
       if (bytes < BLOCK_BYTES) {
@@ -139,7 +248,11 @@ public final class Volume implements BlockDevice {
   @Override
   public void trim(long offset, long length) throws AshlarException {
     checkRange(offset, length);
-    zero(offset, offset + length);
+    try {
+      zero(offset, offset + length);
+    } catch (AshlarException e) {
+      throw VolumeReader.inVolumeTerms(e, offset, length);
+    }
   }
 
   private void zero(long from, long to) throws AshlarException {
@@ -168,7 +281,15 @@ public final class Volume implements BlockDevice {
 
   @Override
   public Allocation allocation(long offset, long length) throws AshlarException {
-    checkRange(offset, length);
+    try {
+      return query(offset, length, current -> allocation(current, offset, length));
+    } catch (AshlarException e) {
+      throw VolumeReader.inVolumeTerms(e, offset, length);
+    }
+  }
+
+  private static Allocation allocation(VolumeState state, long offset, long length)
+      throws AshlarException {
     long block = offset / BLOCK_BYTES;
     long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
     Extent extent = state.lookup(block, end - block);
@@ -195,7 +316,7 @@ public final class Volume implements BlockDevice {
   public void checkpoint() throws AshlarException {
     writable().writer.makeRoom();
     state.change(() -> {
-      if (state.map.dirtyPages() > 0) {
+      if (state.map.dirtyPages() > 0 || state.tail.batchesSinceCheckpoint() > 0) {
         state.checkpoint();
       }
     });
@@ -214,6 +335,36 @@ public final class Volume implements BlockDevice {
   /** Declares that snapshots share the log up to a byte offset, so that cleaning spares it. */
   public void setSharedLogBytes(long offset) throws AshlarException {
     writable().cleaner.setSharedEnd(offset / BLOCK_BYTES);
+  }
+
+  /** Passes on a measurement, about once a second, so that cleaning follows the free space. */
+  public void setFreeSpace(FreeSpace space) throws AshlarException {
+    state.change(() -> state.space.update(space));
+  }
+
+  /** Declares that no client uses the volume, so that cleaning leaves less garbage. */
+  public void markDetached() {
+    state.detached = true;
+  }
+
+  /** Whether the cleaner is in the middle of a segment. */
+  public boolean isCopying() throws AshlarException {
+    return writable().cleaner.isCopying();
+  }
+
+  /** Whether an idle writer would clean this volume. Also works on a read-only one. */
+  public boolean needsCleaning(long sharedLogBytes) throws AshlarException {
+    CleaningPolicy policy =
+        state.locked(
+            () -> new CleaningPolicy(state, false, sharedLogBytes / BLOCK_BYTES, Set.of()));
+    return policy.shouldCopy(true) || policy.shouldCheckpoint(true);
+  }
+
+  /** The bytes of garbage that an idle writer would reclaim. Also works on a read-only volume. */
+  public long reclaimableBytes(long sharedLogBytes) throws AshlarException {
+    return BLOCK_BYTES
+        * state.locked(() ->
+            new CleaningPolicy(state, false, sharedLogBytes / BLOCK_BYTES, Set.of()).reclaimable());
   }
 
   /** Starts writing one full batch. Returns false if there is none. */

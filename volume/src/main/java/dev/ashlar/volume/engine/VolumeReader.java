@@ -34,7 +34,12 @@ final class VolumeReader {
       long at = offset + done;
       int skipped = (int) (at % BLOCK_BYTES);
       int remaining = target.remaining() - done;
-      Extent extent = state.lookup(at / BLOCK_BYTES, Blocks.covering(skipped + remaining));
+      Extent extent;
+      try {
+        extent = state.lookup(at / BLOCK_BYTES, Blocks.covering(skipped + remaining));
+      } catch (AshlarException e) {
+        throw inVolumeTerms(e, at, remaining);
+      }
       int length = Math.min(remaining, extent.count() * BLOCK_BYTES - skipped);
       ByteBuffer part = target.slice(target.position() + done, length);
       if (extent.isMapped()) {
@@ -79,8 +84,32 @@ final class VolumeReader {
   }
 
   private void fetch(Fragment fragment) throws AshlarException {
-    if (!state.locked(() -> state.readLog(fragment.logOffset, fragment.target.duplicate()))) {
-      read(fragment.volumeOffset, fragment.target);
+    try {
+      if (state.locked(() -> state.readLog(fragment.logOffset, fragment.target.duplicate()))) {
+        return;
+      }
+    } catch (AshlarException e) {
+      throw inVolumeTerms(e, fragment.volumeOffset, fragment.target.remaining());
     }
+    read(fragment.volumeOffset, fragment.target);
+  }
+
+  /** Restates an error about unreadable bytes of the log for the range of the volume. */
+  static AshlarException inVolumeTerms(AshlarException e, long offset, long length) {
+    String reason =
+        switch (e.code()) {
+          case DATA_LOST ->
+              "data in this range is lost. Bring back the failed disks if you can; otherwise use"
+                  + " 'ashlar volume export --skip-errors' or 'ashlar volume salvage'";
+          case DATA_AWAY ->
+              "too many servers do not answer. Nothing is lost: bring them back ('ashlar status')";
+          default -> "";
+        };
+    return reason.isEmpty()
+        ? e
+        : new AshlarException(
+            e.code(),
+            "Volume bytes " + offset + " to " + (offset + length) + " are unreadable: " + reason,
+            e);
   }
 }

@@ -21,17 +21,31 @@ import java.util.concurrent.locks.ReentrantLock;
  * from which it is removed before it is punched, and look the block up again if it is not.
  */
 final class VolumeState {
+  private static final int MIN_SEGMENT_FILL = 2 * LogTail.MAX_BATCH_BLOCKS;
+
   final ReentrantLock lock = new ReentrantLock();
   final LogSource source;
   final VolumeConfig config;
   final SegmentTable segments;
   final BlockMap map;
   final LogTail tail;
+  final SpaceEstimate space;
+
+  /** Whether no client uses the volume, so that cleaning competes with nothing. */
+  volatile boolean detached;
+
+  /** The blocks at which a segment ends. Less in a small cluster: a copy must fit the reserve. */
+  final int segmentFill;
 
   VolumeState(LogSource source, VolumeConfig config, int segmentBlocks) {
     this.source = source;
     this.config = config;
     segments = new SegmentTable(segmentBlocks);
+    space = new SpaceEstimate(segments, config.reserveBytes());
+    segmentFill =
+        (int)
+            Math.min(
+                segmentBlocks, Math.max(MIN_SEGMENT_FILL, config.reserveBytes() / 4 / BLOCK_BYTES));
     map =
         new BlockMap(
             segments,
@@ -41,6 +55,7 @@ final class VolumeState {
     tail =
         new LogTail(
             segments,
+            segmentFill,
             Math.clamp(segmentBlocks / 2, 1, config.batchBlocks()),
             map::mappedBlocks,
             config.onBatchFull());
@@ -132,7 +147,7 @@ final class VolumeState {
 
   void checkpoint() {
     // Pages become obsolete much sooner than data. In their own segments they need no cleaning.
-    boolean separate = checkpointBlocks() > Math.max(8, segments.segmentBlocks() / 32);
+    boolean separate = checkpointBlocks() > Math.max(8, segmentFill / 128);
     if (separate) {
       tail.startSegmentFrom(0);
     }

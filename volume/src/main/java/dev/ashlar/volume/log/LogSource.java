@@ -2,6 +2,7 @@ package dev.ashlar.volume.log;
 
 import dev.ashlar.protocol.AshlarException;
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /** The committed content of a log file. Thread-safe. */
 public interface LogSource {
@@ -10,4 +11,9 @@ public interface LogSource {
 
   /** Fills {@code target} from a byte offset. Holes read as zeros. */
   void read(long offset, ByteBuffer target) throws AshlarException;
+
+  /** The byte ranges that are no holes, in order. Needed only to recover from a loss. */
+  default List<RangeSet.Range> storedRanges() throws AshlarException {
+    return RangeSet.of(0, size()).ranges();
+  }
 }

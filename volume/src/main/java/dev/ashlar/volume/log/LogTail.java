@@ -21,6 +21,7 @@ public final class LogTail {
   public static final int MAX_BATCH_BLOCKS = 256;
 
   private final SegmentTable segments;
+  private final int segmentFill;
   private final int batchBlocks;
   private final LongSupplier mappedBlocks;
   private final Runnable onBatchFull;
@@ -33,8 +34,16 @@ public final class LogTail {
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
 
+  /**
+   * @param segmentFill a segment ends early once it holds about this many blocks
+   */
   public LogTail(
-      SegmentTable segments, int batchBlocks, LongSupplier mappedBlocks, Runnable onBatchFull) {
+      SegmentTable segments,
+      int segmentFill,
+      int batchBlocks,
+      LongSupplier mappedBlocks,
+      Runnable onBatchFull) {
+    this.segmentFill = segmentFill;
     this.onBatchFull = onBatchFull;
     this.segments = segments;
     this.batchBlocks = batchBlocks;
@@ -154,7 +163,9 @@ public final class LogTail {
       seal();
       onBatchFull.run();
     }
-    if (segments.segmentOf(nextStart + batchBlocks) != segments.segmentOf(nextStart)) {
+    long filled = nextStart - segments.segmentOf(nextStart);
+    if (filled + batchBlocks >= segments.segmentBlocks()
+        || filled + batchBlocks / 2 >= segmentFill) {
       startSegmentFrom(nextStart);
     }
     ByteBuffer spare = spareBuffers.poll();

@@ -20,10 +20,13 @@ import org.jspecify.annotations.Nullable;
  * commit never spans segments; the file's chunks therefore do not either, and punching a segment
  * frees whole chunks.
  *
- * <p>When the cluster is full, the writer switches to the reserve for what has been accepted and
- * for trimming and cleaning, and {@link #requireSpace} refuses new data.
+ * <p>When the cluster is full, the writer switches to the reserve. Its callers then limit what they
+ * append.
  */
 public final class LogWriter {
+  /** How long an exhausted reserve counts as temporary, because deletions may be under way. */
+  public static final long RESERVE_WAIT_NS = 20_000_000_000L;
+
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
   /** Each upload becomes a chunk, so smaller groups go with their commit. */
@@ -40,11 +43,13 @@ public final class LogWriter {
   private final ReentrantLock ioLock = new ReentrantLock(true);
 
   private long written;
-  private long lastRefusalNs;
+  private volatile long lastRefusalNs;
+  private boolean exhausted;
+  private long exhaustedSinceNs;
   private boolean usingReserve;
   private volatile boolean hasCommitted;
   private volatile long durable;
-  private volatile @Nullable AshlarException noSpace;
+  private volatile boolean full;
 
   public LogWriter(
       LogFile file,
@@ -145,35 +150,33 @@ public final class LogWriter {
   }
 
   public boolean isFull() {
-    return noSpace != null;
+    return full;
   }
 
   /**
-   * Fails with NO_SPACE while the cluster is full. An empty batch tests for space now and then, and
-   * before the first write, or a client could drain the reserve by reconnecting.
+   * Like {@link #isFull}, but up to date. An empty batch tests for space now and then, and before
+   * the first write, or a client could drain the reserve by reconnecting.
    */
-  public void requireSpace() throws AshlarException {
-    if (hasCommitted && noSpace == null) {
-      return;
-    }
-    ioLock.lock();
-    try {
-      if (noSpace == null
-          ? !hasCommitted
-          : clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS) {
-        flush();
-        usingReserve = false;
-        file.useReserve(false);
-        var _ = locked(() -> tail.batchWithRoom(0).start);
-        flush();
+  public boolean checkFull() throws AshlarException {
+    if (needsProbe()) {
+      ioLock.lock();
+      try {
+        if (needsProbe()) {
+          flush();
+          usingReserve = false;
+          file.useReserve(false);
+          var _ = locked(() -> tail.batchWithRoom(0).start);
+          flush();
+        }
+      } finally {
+        ioLock.unlock();
       }
-      AshlarException refusal = noSpace;
-      if (refusal != null) {
-        throw new AshlarException(ErrorCode.NO_SPACE, refusal.getMessage(), refusal);
-      }
-    } finally {
-      ioLock.unlock();
     }
+    return full;
+  }
+
+  private boolean needsProbe() {
+    return full ? clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS : !hasCommitted;
   }
 
   private boolean overLimit() {
@@ -221,8 +224,9 @@ public final class LogWriter {
   private void sync() throws AshlarException {
     file.sync();
     if (!usingReserve) {
-      noSpace = null;
+      full = false;
     }
+    exhausted = false;
     hasCommitted = true;
     durable =
         locked(() -> {
@@ -234,11 +238,19 @@ public final class LogWriter {
   /** Starts over from the last commit. Returns only if the reserve is yet to be tried. */
   private void rewind(AshlarException failure) throws AshlarException {
     written = durable;
-    if (failure.code() != ErrorCode.NO_SPACE || usingReserve) {
+    if (failure.code() != ErrorCode.NO_SPACE) {
       throw failure;
     }
-    noSpace = failure;
-    lastRefusalNs = clock.getAsLong();
+    long now = clock.getAsLong();
+    if (usingReserve) {
+      exhaustedSinceNs = exhausted ? exhaustedSinceNs : now;
+      exhausted = true;
+      throw now - exhaustedSinceNs < RESERVE_WAIT_NS
+          ? new AshlarException(ErrorCode.RETRY, failure.getMessage(), failure)
+          : failure;
+    }
+    lastRefusalNs = now;
+    full = true;
     usingReserve = true;
     file.useReserve(true);
   }

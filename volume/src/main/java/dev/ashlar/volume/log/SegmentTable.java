@@ -12,9 +12,6 @@ import java.util.Set;
  * of the log and is named by its first position. Not thread-safe.
  */
 public final class SegmentTable {
-  /** A segment with more live data than this is not worth copying. */
-  private static final double MAX_VICTIM_UTILIZATION = 0.85;
-
   /**
    * Copying out of a segment that a snapshot shares costs space instead of freeing it. Nearly empty
    * ones are copied regardless, or a volume that always has a recent snapshot would never be
@@ -22,8 +19,13 @@ public final class SegmentTable {
    */
   private static final double MAX_SHARED_VICTIM_UTILIZATION = 0.25;
 
-  /** Cleaning appends footers and a manifest itself. It would never end if it freed less. */
+  /** Cleaning appends footers, pages and a manifest itself. It would never end if it freed less. */
   private static final int MIN_GAIN_BLOCKS = 8;
+
+  private static final int MIN_GAIN_DIVISOR = 64;
+
+  /** Checkpoints leave short segments behind, which are worth cleaning only several at a time. */
+  private static final int SCRAP_DIVISOR = 8;
 
   private final int segmentBlocks;
   private long[] starts = new long[16];
@@ -31,15 +33,17 @@ public final class SegmentTable {
   private int[] live = new int[16];
   private int count;
   private long totalWritten;
+  private long totalRemoved;
 
   /**
    * The input of the cleaning policy, in blocks.
    *
    * @param garbage dead blocks in segments that still hold data and may be cleaned
+   * @param cleanable the part of the garbage in segments whose cleaning gains space
    * @param reclaimable blocks of dead segments, which the next checkpoint punches out
    * @param victim the cheapest segment to clean, or -1
    */
-  public record Usage(long live, long garbage, long reclaimable, long victim) {}
+  public record Usage(long live, long garbage, long cleanable, long reclaimable, long victim) {}
 
   public SegmentTable(int segmentBlocks) {
     this.segmentBlocks = segmentBlocks;
@@ -70,6 +74,20 @@ public final class SegmentTable {
   /** The position after the last written block of a segment. */
   public long end(long segment) {
     return segment + written[indexOf(segment)];
+  }
+
+  /** The position after the last written block of the log. */
+  public long end() {
+    return count == 0 ? 0 : starts[count - 1] + written[count - 1];
+  }
+
+  public void clearLive() {
+    Arrays.fill(live, 0);
+  }
+
+  /** The blocks of the segments that were removed from this object. */
+  public long totalRemoved() {
+    return totalRemoved;
   }
 
   public long totalWritten() {
@@ -107,6 +125,7 @@ public final class SegmentTable {
       if (live[i] == 0 && i < count - 1) {
         removed.add(starts[i]);
         totalWritten -= written[i];
+        totalRemoved += written[i];
       } else {
         starts[kept] = starts[i];
         written[kept] = written[i];
@@ -121,31 +140,51 @@ public final class SegmentTable {
    * Sums up the table.
    *
    * @param sharedEnd segments that start before this position are shared with a snapshot
+   * @param copyShared whether nearly empty shared segments may be cleaned
    * @param excluded segments that must not be cleaned
    * @param maxVictimLive the most blocks that there is space to copy
    */
-  public Usage usage(long sharedEnd, Set<Long> excluded, long maxVictimLive) {
+  public Usage usage(long sharedEnd, boolean copyShared, Set<Long> excluded, long maxVictimLive) {
     long totalLive = 0;
     long garbage = 0;
+    long cleanable = 0;
     long reclaimable = 0;
     long victim = -1;
-    double lowest = MAX_VICTIM_UTILIZATION;
+    double lowest = 1;
+    int minGain = MIN_GAIN_BLOCKS + encodedBlocks();
+    long inScraps = 0;
+    long scrap = -1;
+    double lowestScrap = 1;
     for (int i = 0; i < count; i++) {
       totalLive += live[i];
       double utilization = (double) live[i] / written[i];
+      boolean spared =
+          starts[i] < sharedEnd && !(copyShared && utilization < MAX_SHARED_VICTIM_UTILIZATION);
       if (live[i] == 0 && i < count - 1) {
         reclaimable += written[i];
-      } else if ((starts[i] >= sharedEnd || utilization < MAX_SHARED_VICTIM_UTILIZATION)
-          && !excluded.contains(starts[i])) {
-        garbage += written[i] - live[i];
-        boolean gains = written[i] - live[i] > MIN_GAIN_BLOCKS + encodedBlocks();
-        if (gains && utilization < lowest && live[i] <= maxVictimLive) {
-          lowest = utilization;
-          victim = starts[i];
+      } else if (!spared && !excluded.contains(starts[i])) {
+        int dead = written[i] - live[i];
+        garbage += dead;
+        if (dead > minGain + written[i] / MIN_GAIN_DIVISOR) {
+          cleanable += dead;
+          if (utilization < lowest && live[i] <= maxVictimLive) {
+            lowest = utilization;
+            victim = starts[i];
+          }
+        } else if (dead > written[i] / SCRAP_DIVISOR) {
+          inScraps += dead;
+          if (utilization < lowestScrap) {
+            lowestScrap = utilization;
+            scrap = starts[i];
+          }
         }
       }
     }
-    return new Usage(totalLive, garbage, reclaimable, victim);
+    if (inScraps > SCRAP_DIVISOR * minGain) {
+      cleanable += inScraps;
+      victim = lowestScrap < lowest ? scrap : victim;
+    }
+    return new Usage(totalLive, garbage, cleanable, reclaimable, victim);
   }
 
   /** An estimate of the encoded size. */

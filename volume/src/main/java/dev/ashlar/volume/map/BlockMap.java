@@ -3,16 +3,20 @@ package dev.ashlar.volume.map;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.NumberList;
+import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.SegmentTable;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +48,7 @@ public final class BlockMap {
   private long dirtyBytes;
   private int dirtyPages;
   private long useCounter;
+  private volatile boolean metLostPage;
 
   public BlockMap(
       SegmentTable segments, PageSource source, int pageRows, LongSupplier memoryLimit) {
@@ -115,6 +120,16 @@ public final class BlockMap {
     return seek(block, 0);
   }
 
+  /** Maps any number of blocks to consecutive positions, or to {@link Extent#UNMAPPED}. */
+  public void assign(long block, int count, long position) throws AshlarException {
+    for (int done = 0; done < count; ) {
+      Cursor cursor = seek(block + done);
+      int reached = cursor.reach(count - done);
+      cursor.assign(reached, position == Extent.UNMAPPED ? position : position + done);
+      done += reached;
+    }
+  }
+
   private Cursor seek(long block, int level) throws AshlarException {
     evictIfNeeded();
     Page loaded = null;
@@ -129,7 +144,14 @@ public final class BlockMap {
         account(child, 1);
       }
       if (child == null) {
-        loaded = load(page.positions[row], page.lengths[row]);
+        try {
+          loaded = load(page.positions[row], page.lengths[row]);
+        } catch (AshlarException e) {
+          if (e.code() == ErrorCode.DATA_LOST) {
+            metLostPage = true;
+          }
+          throw e;
+        }
         page = root; // the tree may have changed while the lock was released
         pageEnd = Long.MAX_VALUE;
       } else {
@@ -156,6 +178,98 @@ public final class BlockMap {
     }
     markDirty(page);
     return true;
+  }
+
+  // The next three methods read the whole tree and must not run concurrently with others.
+
+  /** Removes the pages that are lost, and returns the blocks that they covered. */
+  public RangeSet dropLostPages() throws AshlarException {
+    RangeSet blocks = new RangeSet();
+    for (Subtree lost : walk((_, _) -> {})) {
+      Page parent = seek(lost.firstBlock, lost.level + 1).page;
+      int row = parent.floor(lost.firstBlock);
+      markDirty(parent);
+      account(parent, -1);
+      parent.remove(row, row + 1);
+      account(parent, 1);
+      rebalance(parent);
+      blocks.add(lost.firstBlock, lost.endBlock);
+    }
+    return blocks;
+  }
+
+  /** Counts the mapped blocks, and the live blocks of each segment, again. */
+  public void recount() throws AshlarException {
+    segments.clearLive();
+    mappedBlocks = 0;
+    walkIntact((page, _) -> {
+      if (!page.isDirty()) {
+        segments.adjustLive(page.storedAt, page.storedBlocks);
+      }
+      for (int row = 0; page.level == 0 && row < page.size; row++) {
+        segments.adjustLive(page.positions[row], page.lengths[row]);
+        mappedBlocks += page.lengths[row];
+      }
+    });
+  }
+
+  /** Has the next checkpoint rewrite the pages that are stored at some positions. */
+  public void relocatePages(LongPredicate positions) throws AshlarException {
+    List<Subtree> selected = new ArrayList<>();
+    walkIntact((page, subtree) -> {
+      if (!page.isDirty() && positions.test(page.storedAt)) {
+        selected.add(subtree);
+      }
+    });
+    for (Subtree subtree : selected) {
+      markDirty(seek(subtree.firstBlock, subtree.level).page);
+    }
+  }
+
+  private record Subtree(int level, long firstBlock, long endBlock) {}
+
+  private void walkIntact(BiConsumer<Page, Subtree> visitor) throws AshlarException {
+    if (!walk(visitor).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.DATA_LOST, "More of the volume was lost while it was being read; try again");
+    }
+  }
+
+  /** Visits the readable pages without caching them, and returns the lost ones. */
+  private List<Subtree> walk(BiConsumer<Page, Subtree> visitor) throws AshlarException {
+    List<Subtree> lost = new ArrayList<>();
+    walk(root, new Subtree(root.level, 0, Long.MAX_VALUE), visitor, lost);
+    return lost;
+  }
+
+  private void walk(Page page, Subtree at, BiConsumer<Page, Subtree> visitor, List<Subtree> lost)
+      throws AshlarException {
+    visitor.accept(page, at);
+    for (int row = 0; page.level > 0 && row < page.size; row++) {
+      Subtree below =
+          new Subtree(
+              page.level - 1,
+              Math.max(at.firstBlock, page.keys[row]),
+              row + 1 < page.size ? page.keys[row + 1] : at.endBlock);
+      Page child = page.children[row];
+      try {
+        child = child != null ? child : load(page.positions[row], page.lengths[row]);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.DATA_LOST) {
+          throw e;
+        }
+      }
+      if (child == null) {
+        lost.add(below);
+      } else {
+        walk(child, below, visitor, lost);
+      }
+    }
+  }
+
+  /** Whether a lookup has failed because a page is lost. Needs no lock. */
+  public boolean hasMetLostPage() {
+    return metLostPage;
   }
 
   public long mappedBlocks() {

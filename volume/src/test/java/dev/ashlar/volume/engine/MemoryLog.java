@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,6 +25,10 @@ public final class MemoryLog implements LogFile {
   public volatile Hook hook = _ -> {};
   public volatile long capacityBlocks = Integer.MAX_VALUE;
 
+  /** Positions that can no longer be read. */
+  RangeSet lost = new RangeSet();
+
+  long reserveBlocks = RESERVE_BLOCKS;
   long blocksWritten;
   int syncs;
 
@@ -51,6 +56,7 @@ public final class MemoryLog implements LogFile {
   public synchronized MemoryLog committed() {
     MemoryLog copy = new MemoryLog();
     copy.blocks.putAll(blocks);
+    copy.lost = lost;
     return copy;
   }
 
@@ -64,10 +70,21 @@ public final class MemoryLog implements LogFile {
   }
 
   @Override
+  public synchronized List<RangeSet.Range> storedRanges() {
+    RangeSet stored = new RangeSet();
+    blocks.keySet().forEach(at -> stored.add(at * BLOCK_BYTES, (at + 1) * BLOCK_BYTES));
+    return stored.ranges();
+  }
+
+  @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
     hook.run("read");
     synchronized (this) {
       assertTrue(offset + target.remaining() <= size(), "read of uncommitted bytes");
+      if (lost.overlaps(
+          offset / BLOCK_BYTES, Math.ceilDiv(offset + target.remaining(), BLOCK_BYTES))) {
+        throw new AshlarException(ErrorCode.DATA_LOST, "lost");
+      }
       for (long at = offset; target.hasRemaining(); ) {
         byte[] block = blocks.get(at / BLOCK_BYTES);
         int skipped = (int) (at % BLOCK_BYTES);
@@ -101,7 +118,7 @@ public final class MemoryLog implements LogFile {
   public void sync() throws AshlarException {
     mayFail("sync");
     synchronized (this) {
-      if (blocks.size() + pendingBlocks > capacityBlocks + (reserveAllowed ? RESERVE_BLOCKS : 0)) {
+      if (blocks.size() + pendingBlocks > capacityBlocks + (reserveAllowed ? reserveBlocks : 0)) {
         dropPending();
         throw new AshlarException(ErrorCode.NO_SPACE, "full");
       }

@@ -126,7 +126,7 @@ final class VolumeTest {
     MemoryLog stillFull = log.committed();
     stillFull.capacityBlocks = log.capacityBlocks;
     Volume reattached = Volume.open(stillFull, config);
-    assertThrows(AshlarException.class, () -> reattached.write(0, filled(9, BLOCK_BYTES)));
+    assertThrows(AshlarException.class, () -> reattached.write(SIZE / 2, filled(9, SIZE / 4)));
     volume.trim(0, 300 * BLOCK_BYTES);
     settle(volume);
     volume.write(0, filled(8, 200 * BLOCK_BYTES));

@@ -15,7 +15,7 @@ export function render({ data, error, parameters }) {
     return card('Volumes', '',
       empty('No volumes yet', 'Create one with ', html('code', 'ashlar volume create disk0 10g'), '.'));
   }
-  return card('Volumes', plural(data.total, 'volume'),
+  return card('Volumes', summary(data),
     table('Volumes', data.volumes, [
       ['Name', identity, 'wrap'],
       ['State', state, 'wrap'],
@@ -29,6 +29,13 @@ export function render({ data, error, parameters }) {
     pager('volumes', parameters, 'after', data.next));
 }
 
+function summary({ total, totals }) {
+  const count = plural(total, 'volume');
+  if (!totals?.count) return count;
+  const excess = totals.overcommittedBytes ? `overcommitted by ${bytes(totals.overcommittedBytes)}` : 'not overcommitted';
+  return `${count} of ${bytes(totals.sizeBytes)}, ${bytes(totals.usedBytes)} allocated, ${excess}`;
+}
+
 function identity(volume) {
   return [
     link('files', { path: `/.volumes/${volume.name}` }, name(volume.name)),
@@ -38,6 +45,7 @@ function identity(volume) {
 
 function state({ info, error }) {
   if (!info) return [badge('ERROR', 'unreadable'), html('p.muted', error)];
+  if (info.damage) return [badge('ERROR', 'damaged'), html('p.muted', info.damage)];
   return info.servedBy ? [badge('attached'), html('p.muted', info.servedBy)] : badge('detached');
 }
 

@@ -1,0 +1,122 @@
+package dev.ashlar.volume;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.engine.DamagedLog;
+import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.RangeSet;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
+
+/** Describes volumes, damaged ones included, without taking their leases. */
+record Inspector(Catalog catalog) {
+  VolumeInfo info(VolumeName name, boolean withSavings) throws AshlarException {
+    long inode = catalog.get(name).inode();
+    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
+    try (PinnedLog log = new PinnedLog(catalog, inode)) {
+      log.checkEnd();
+      Attr file = log.reader().attr();
+      Footer footer;
+      try {
+        footer = Footer.readLast(log);
+      } catch (AshlarException e) {
+        requireLoss(e);
+        String damage =
+            "The newest writes are lost, and readers see an earlier state; see 'ashlar fsck' and"
+                + " 'ashlar volume salvage'";
+        return info(name, file, new DamagedLog(log).newest(), describe(snapshots, null), damage);
+      }
+      SnapshotSavings savings = withSavings ? new SnapshotSavings(catalog, log, snapshots) : null;
+      return info(name, file, footer, describe(snapshots, savings), null);
+    } catch (AshlarException e) {
+      requireLoss(e);
+      return info(name, catalog.get(name), null, describe(snapshots, null), e.getMessage());
+    }
+  }
+
+  private VolumeInfo info(
+      VolumeName name,
+      Attr file,
+      @Nullable Footer footer,
+      List<VolumeInfo.Snapshot> snapshots,
+      @Nullable String damage)
+      throws AshlarException {
+    return new VolumeInfo(
+        name.toString(),
+        footer == null ? 0 : footer.volumeBytes(),
+        footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
+        footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
+        file.policy(),
+        modified(file),
+        catalog.attribute(file.inode(), Catalog.ORIGIN).orElse(null),
+        catalog.writer(file.inode()).orElse(null),
+        snapshots,
+        new ClientRegistry(catalog).clients(file.inode()),
+        damage);
+  }
+
+  private static List<VolumeInfo.Snapshot> describe(
+      List<MasterReply.Entry> snapshots, @Nullable SnapshotSavings savings) {
+    List<MasterReply.Entry> oldestFirst = new ArrayList<>(snapshots);
+    oldestFirst.sort(Comparator.comparingLong(entry -> entry.attr().inode()));
+    return oldestFirst.stream()
+        .map(entry ->
+            new VolumeInfo.Snapshot(
+                entry.name().substring(entry.name().indexOf('@') + 1),
+                modified(entry.attr()),
+                estimate(savings, entry)))
+        .toList();
+  }
+
+  private static @Nullable Long estimate(
+      @Nullable SnapshotSavings savings, MasterReply.Entry snapshot) {
+    try {
+      return savings == null ? null : savings.of(snapshot);
+    } catch (AshlarException e) {
+      return null; // removed meanwhile, or the volume is unreadable
+    }
+  }
+
+  private static String modified(Attr file) {
+    return Instant.EPOCH.plusNanos(file.modifiedNs()).truncatedTo(ChronoUnit.SECONDS).toString();
+  }
+
+  private static void requireLoss(AshlarException e) throws AshlarException {
+    if (e.code() != ErrorCode.DATA_LOST) {
+      throw e;
+    }
+  }
+
+  /** Finds what the loss of some chunks costs the readers of a volume. */
+  Salvage.Report loss(VolumeName name, LongPredicate lostChunks) throws AshlarException {
+    try (PinnedLog log = new PinnedLog(catalog, catalog.get(name).inode())) {
+      log.checkEnd();
+      RangeSet suspect = new RangeSet();
+      LogExtents.forEach(
+          catalog.fs,
+          log.reader().attr(),
+          0,
+          log.size(),
+          (extent, chunk) -> {
+            if (lostChunks.test(chunk.place().chunk())) {
+              suspect.add(extent.offset(), extent.end());
+            }
+          });
+      return Salvage.inspect(
+          log,
+          suspect,
+          VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}));
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.volume.log.RangeSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.IntStream;
+
+/**
+ * The bytes of one version of a log that the masters know to be lost. The client tries for seconds
+ * before it fails a read, which is too slow for a search through a damaged log. Thread-safe.
+ */
+final class KnownLosses {
+  private static final long WINDOW_BYTES = 32 << 20;
+
+  /** Disks may come back. */
+  private static final long LIFETIME_NS = 5_000_000_000L;
+
+  private final AshlarFileSystem fs;
+  private final World world;
+  private final Attr file;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Map<Long, RangeSet> windows = new HashMap<>();
+  private long loadedNs;
+
+  KnownLosses(AshlarFileSystem fs, World world, Attr file) {
+    this.fs = fs;
+    this.world = world;
+    this.file = file;
+    loadedNs = world.nanoTime();
+  }
+
+  boolean overlap(long from, long to) throws AshlarException {
+    lock.lock();
+    try {
+      if (world.nanoTime() - loadedNs > LIFETIME_NS) {
+        windows.clear();
+        loadedNs = world.nanoTime();
+      }
+      RangeSet lost = windows.get(from / WINDOW_BYTES);
+      return (lost != null ? lost : load(from / WINDOW_BYTES)).overlaps(from, to);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Forgets what was loaded, because a failed read may have told the masters more. */
+  void invalidate() {
+    lock.lock();
+    windows.clear();
+    lock.unlock();
+  }
+
+  private RangeSet load(long index) throws AshlarException {
+    RangeSet found = new RangeSet();
+    LogExtents.forEach(
+        fs,
+        file,
+        index * WINDOW_BYTES,
+        (index + 1) * WINDOW_BYTES,
+        (extent, chunk) -> addLostCells(extent, chunk, found));
+    windows.put(index, found);
+    return found;
+  }
+
+  private static void addLostCells(
+      ExtentReply.Extent extent, ExtentReply.Chunk chunk, RangeSet found) {
+    Policy policy = Policy.parse(chunk.policy());
+    ChunkPlace place = chunk.place();
+    long shift = extent.offset() - extent.chunkOffset();
+    long end = extent.chunkOffset() + extent.length();
+    for (long at = extent.chunkOffset(); at < end; ) {
+      long cell = at / policy.cellBytes();
+      long next = Math.min(end, (cell + 1) * policy.cellBytes());
+      long lastRow = cell / policy.k() * policy.cellBytes() + (next - 1) % policy.cellBytes();
+      long missing =
+          IntStream.range(0, policy.width())
+              .filter(i -> !place.blocks().get(i).exists())
+              .filter(i -> BlockLayout.blockLength(policy, place.storedLength(), i) > lastRow)
+              .count();
+      if (missing > policy.m() && !place.blocks().get((int) (cell % policy.k())).exists()) {
+        found.add(at + shift, next + shift);
+      }
+      at = next;
+    }
+  }
+}

@@ -1,0 +1,54 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.engine.FreeSpace;
+import org.jspecify.annotations.Nullable;
+
+/** Measures the cluster's free space. The volumes of a process share a request. Thread-safe. */
+final class SpaceGauge {
+  private static final long LIFETIME_NS = 300_000_000;
+
+  private record Sample(MasterReply.Space space, long takenNs) {}
+
+  private final AshlarFileSystem fs;
+  private final World world;
+  private volatile @Nullable Sample latest;
+
+  SpaceGauge(AshlarFileSystem fs, World world) {
+    this.fs = fs;
+    this.world = world;
+  }
+
+  private MasterReply.Space space() throws AshlarException {
+    Sample sample = latest;
+    if (sample == null || world.nanoTime() - sample.takenNs > LIFETIME_NS) {
+      sample = new Sample(fs.statfs(), world.nanoTime());
+      latest = sample;
+    }
+    return sample.space;
+  }
+
+  FreeSpace measure(Policy policy) throws AshlarException {
+    MasterReply.Space space = space();
+    double scale = efficiency(policy) / efficiency(Policy.parse(space.policy()));
+    long withReserve = (long) (space.rawFreeBytes() * efficiency(policy));
+    long free = (long) (space.usableFreeBytes() * scale);
+    if (free == 0 && withReserve > space.rawBytes() * efficiency(policy) / 2) {
+      free = withReserve; // too few disks for the default policy, which need not be the volume's
+    }
+    return new FreeSpace((long) (space.usableBytes() * scale), free, withReserve);
+  }
+
+  /** The least reserve to expect: chunk servers keep one block free, and about 1 % net. */
+  long reserveBytes(Policy policy) throws AshlarException {
+    return Math.max(policy.chunkBytes(), space().rawBytes() / 100);
+  }
+
+  private static double efficiency(Policy policy) {
+    return (double) policy.k() / policy.width();
+  }
+}

@@ -1,0 +1,149 @@
+package dev.ashlar.volume;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogEntry;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The size and garbage of every volume. An update lists the directory and reads the last footer of
+ * only those logs that have changed. For one thread.
+ */
+final class VolumeCensus {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeCensus.class);
+
+  /** Looking at an attached volume ends its journal, and an unreadable one takes seconds. */
+  private static final long REREAD_NS = Duration.ofSeconds(30).toNanos();
+
+  private static final Duration MAX_UPDATE = Duration.ofSeconds(3);
+
+  /** What is known about one log. */
+  static final class Entry {
+    VolumeName name;
+    Attr file;
+
+    /** The log of the newest snapshot, or of the origin, is this long. */
+    long sharedBytes;
+
+    long sizeBytes;
+    long usedBytes;
+    long garbageBytes;
+
+    /** Whether the log ends as a detach leaves it. */
+    boolean endsWithCheckpoint;
+
+    /** When this version was first seen without a lease. */
+    long unleasedNs;
+
+    private String origin = "";
+    private long readBytes = -1;
+    private long nextReadNs;
+    private boolean unleased;
+
+    private Entry(VolumeName name, Attr file, long now) {
+      this.name = name;
+      this.file = file;
+      nextReadNs = now;
+    }
+
+    /** Whether the figures are up to date and nobody held the lease when they were read. */
+    boolean isSettled() {
+      return unleased && readBytes == file.size();
+    }
+  }
+
+  private final Catalog catalog;
+  private Map<Long, Entry> entries = new LinkedHashMap<>();
+
+  VolumeCensus(Catalog catalog) {
+    this.catalog = catalog;
+  }
+
+  Collection<Entry> entries() {
+    return entries.values();
+  }
+
+  HealthReport.Provisioning totals() {
+    return new HealthReport.Provisioning(
+        entries.size(),
+        entries().stream().mapToLong(entry -> entry.sizeBytes).sum(),
+        entries().stream().mapToLong(entry -> entry.usedBytes).sum());
+  }
+
+  /** Logs that there is no time for are read by the next update. */
+  void update() throws AshlarException {
+    Map<Long, Entry> present = new LinkedHashMap<>();
+    Map<String, Long> sharedBytes = new HashMap<>();
+    for (MasterReply.Entry listed : catalog.entries("")) {
+      Optional<VolumeName> name = VolumeName.tryParse(listed.name());
+      Attr file = listed.attr();
+      if (name.isPresent() && name.get().isSnapshot()) {
+        sharedBytes.merge(name.get().volume(), file.size(), Math::max);
+        sharedBytes.put(listed.name(), file.size());
+      } else if (name.isPresent() && !file.isDirectory()) {
+        Entry entry =
+            entries.getOrDefault(
+                file.inode(), new Entry(name.get(), file, catalog.world.nanoTime()));
+        entry.name = name.get();
+        entry.file = file;
+        present.put(file.inode(), entry);
+      }
+    }
+    entries = present;
+    Deadline deadline = new Deadline(catalog.world, MAX_UPDATE);
+    for (Entry entry : entries()) {
+      if (!entry.isSettled() && !deadline.expired()) {
+        refresh(entry);
+      }
+      entry.sharedBytes =
+          sharedBytes.getOrDefault(entry.name.volume(), sharedBytes.getOrDefault(entry.origin, 0L));
+    }
+  }
+
+  private void refresh(Entry entry) {
+    long now = catalog.world.nanoTime();
+    boolean due = now - entry.nextReadNs >= 0;
+    try {
+      if (entry.readBytes == Long.MIN_VALUE && !due) {
+        return;
+      }
+      entry.unleased = catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
+      entry.unleasedNs = now;
+      if (entry.readBytes != entry.file.size() && (entry.unleased || due)) {
+        entry.nextReadNs = now + REREAD_NS;
+        read(entry);
+      }
+    } catch (AshlarException e) {
+      entry.readBytes = Long.MIN_VALUE;
+      LOG.debug("Cannot read volume {}: {}", entry.name, e.getMessage());
+    }
+  }
+
+  private void read(Entry entry) throws AshlarException {
+    try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
+      log.checkEnd();
+      Footer last = Footer.readLast(log);
+      List<LogEntry> batch = last.entries();
+      entry.sizeBytes = last.volumeBytes();
+      entry.usedBytes = last.mappedBlocks() * BLOCK_BYTES;
+      entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;
+      entry.endsWithCheckpoint =
+          !batch.isEmpty() && batch.getLast().kind() == LogEntry.Kind.MANIFEST;
+      entry.origin = catalog.attribute(entry.file.inode(), Catalog.ORIGIN).orElse("");
+      entry.readBytes = log.size();
+    }
+  }
+}

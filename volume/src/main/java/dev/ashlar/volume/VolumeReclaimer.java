@@ -1,0 +1,161 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.volume.engine.FreeSpace;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reclaims the garbage of detached volumes. The leading master runs one. For one thread.
+ *
+ * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
+ * breaks that lease; one that cannot, because it or the cluster is too old, gets it between slices.
+ */
+public final class VolumeReclaimer {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeReclaimer.class);
+  private static final Duration SLICE = Duration.ofSeconds(1);
+  private static final Duration MAX_ROUND = Duration.ofSeconds(3);
+
+  /** Longer than the interval at which a waiting writer asks for the lease. */
+  private static final Duration BUSY_PAUSE = Duration.ofMillis(400);
+
+  private static final Duration IDLE_PAUSE = Duration.ofSeconds(2);
+  private static final Duration IDLE_PAUSE_PER_VOLUME = Duration.ofMillis(3);
+  private static final long RETRY_NS = Duration.ofSeconds(20).toNanos();
+
+  /** A gateway that lost its lease without detaching may be paused, with writes in memory. */
+  private static final long ABANDONED_NS = Duration.ofMinutes(10).toNanos();
+
+  private static final long MEMORY_BYTES = 16 << 20;
+  private static final long MIN_GARBAGE_BYTES = 1 << 20;
+
+  /** What decides whether a volume needs cleaning. */
+  private record Inputs(long logBytes, long sharedBytes, long freePercent) {}
+
+  private final Catalog catalog;
+  private final World world;
+  private final Attacher attacher;
+  private final VolumeCensus census;
+
+  // By inode.
+  private final Map<Long, Inputs> clean = new HashMap<>();
+  private final Map<Long, Long> dueNs = new HashMap<>();
+
+  public VolumeReclaimer(AshlarFileSystem fs, World world) {
+    this.world = world;
+    catalog = new Catalog(fs, world);
+    attacher = new Attacher(catalog, WriterToken.CLEANER, Duration.ZERO);
+    census = new VolumeCensus(catalog);
+  }
+
+  /** The sizes of all volumes as of the last round. */
+  public HealthReport.Provisioning totals() {
+    return census.totals();
+  }
+
+  /** Works for a few seconds at most, and returns how long to pause before the next round. */
+  public Duration round() throws AshlarException {
+    census.update();
+    var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
+    clean.keySet().retainAll(inodes);
+    dueNs.keySet().retainAll(inodes);
+    long now = world.nanoTime();
+    List<VolumeCensus.Entry> candidates =
+        census.entries().stream()
+            .filter(entry -> entry.isSettled() && entry.garbageBytes >= MIN_GARBAGE_BYTES)
+            .filter(entry -> entry.endsWithCheckpoint || now - entry.unleasedNs > ABANDONED_NS)
+            .filter(entry -> dueIn(entry, now) <= 0)
+            .sorted(Comparator.comparingLong(entry -> dueIn(entry, now)))
+            .toList();
+    boolean busy = false;
+    Deadline deadline = new Deadline(world, MAX_ROUND);
+    for (VolumeCensus.Entry entry : candidates) {
+      busy |= deadline.expired() || visit(entry);
+    }
+    return busy ? BUSY_PAUSE : IDLE_PAUSE.plus(IDLE_PAUSE_PER_VOLUME.multipliedBy(inodes.size()));
+  }
+
+  private long dueIn(VolumeCensus.Entry entry, long now) {
+    Long due = dueNs.get(entry.file.inode());
+    return due == null ? Long.MIN_VALUE : due - now;
+  }
+
+  /** Returns whether it did any cleaning. */
+  private boolean visit(VolumeCensus.Entry entry) {
+    long inode = entry.file.inode();
+    try {
+      Policy policy = Policy.parse(entry.file.policy());
+      FreeSpace space = catalog.gauge.measure(policy);
+      long freePercent = 100 * space.freeBytes() / Math.max(1, space.capacityBytes());
+      Inputs inputs = new Inputs(entry.file.size(), entry.sharedBytes, Math.min(5, freePercent));
+      if (inputs.equals(clean.get(inode))) {
+        return false;
+      }
+      VolumeConfig config =
+          VolumeConfig.standard(
+              world, catalog.gauge.reserveBytes(policy), () -> MEMORY_BYTES, () -> {});
+      if (!needsCleaning(entry, config, space)) {
+        clean.put(inode, inputs);
+        return false;
+      }
+      cleanSlice(entry, config, space);
+      dueNs.put(inode, world.nanoTime());
+      return true;
+    } catch (AshlarException e) {
+      LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
+      dueNs.put(
+          inode, world.nanoTime() + (e.code() == ErrorCode.DATA_LOST ? ABANDONED_NS : RETRY_NS));
+      return false;
+    }
+  }
+
+  private boolean needsCleaning(VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space)
+      throws AshlarException {
+    try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
+      Volume volume = Volume.openReadOnly(log, config);
+      volume.markDetached();
+      volume.setFreeSpace(space);
+      return log.size() == entry.file.size() && volume.needsCleaning(entry.sharedBytes);
+    }
+  }
+
+  private void cleanSlice(VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space)
+      throws AshlarException {
+    Optional<LeasedLog> lease = attacher.tryLease(entry.name, entry.file.inode());
+    if (lease.isEmpty()) {
+      throw new AshlarException(ErrorCode.LEASE_LOST, "It has been attached");
+    }
+    try (LeasedLog log = lease.get()) {
+      long before = log.size();
+      Volume volume = Volume.open(log, config);
+      volume.markDetached();
+      volume.setFreeSpace(space);
+      volume.setSharedLogBytes(catalog.sharedLogBytes(entry.name, log.inode()));
+      Deadline deadline = new Deadline(world, SLICE);
+      // A victim is read from its end, so a slice must not stop within one.
+      boolean more = true;
+      while (more && (!deadline.expired() || volume.isCopying())) {
+        more = volume.clean(true);
+      }
+      volume.checkpoint();
+      log.endChunk();
+      if (log.size() == before) {
+        throw new AshlarException(ErrorCode.DATA_LOST, "Its garbage is in unreadable segments");
+      }
+    }
+  }
+}

@@ -1,0 +1,45 @@
+package dev.ashlar.volume.cli;
+
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.engine.Damage;
+import dev.ashlar.volume.engine.Salvage;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.Optional;
+
+/** {@code volume salvage}. */
+final class SalvageAction {
+  static final VolumeAction ACTION =
+      VolumeAction.of(
+          "salvage NAME",
+          "after a loss beyond the policy, give up what is lost and make the volume writable",
+          SalvageAction::run,
+          VolumeAction.flag("consistent", "also give up the writes that followed lost ones"));
+
+  private SalvageAction() {}
+
+  private static void run(VolumeCall call) throws UsageException, IOException {
+    VolumeName name = call.volume(0);
+    PrintStream out = call.terminal().out();
+    Optional<String> journal = call.volumes().salvageJournal(name);
+    journal.ifPresent(outcome -> out.println(call.terminal().printable(outcome)));
+    Optional<Salvage.Report> report;
+    try (Progress progress = Progress.start("salvage", call.terminal())) {
+      report = call.volumes().salvage(name, !call.has("consistent"), progress::bytes);
+    }
+    if (report.isEmpty() && journal.isEmpty()) {
+      out.println("Volume " + name + " has lost nothing and was not changed");
+      return;
+    }
+    if (report.isPresent()) {
+      Damage damage = report.get().damage();
+      if (damage != null) {
+        out.println("Volume " + name + " was damaged. " + damage.describe(false));
+      }
+      LostRanges.print(report.get().lost(), out);
+    }
+    out.println("Volume " + name + " is writable again. Check its file system before you use it");
+  }
+}

@@ -1,0 +1,83 @@
+package dev.ashlar.volume.engine;
+
+import dev.ashlar.volume.log.SegmentTable;
+import java.util.Set;
+
+/**
+ * What the cleaner should do at one moment. The garbage that a volume may keep is a share of its
+ * live data, and that share follows the share of the cluster that is free. So the garbage of all
+ * volumes together stays in proportion to the free space, without any coordination.
+ */
+final class CleaningPolicy {
+  /** Cleaning starts at this much garbage per live block, or at twice the free share. */
+  private static final double TARGET = 0.28;
+
+  private static final double DETACHED_TARGET = 0.10;
+
+  /** Writers clean too at this much garbage per live block, or at four times the free share. */
+  private static final double LIMIT = 0.40;
+
+  /** Under load, a checkpoint should free this many times its own size. */
+  private static final int CHECKPOINT_PAYOFF = 8;
+
+  private final boolean detached;
+  private final int fill;
+  private final long free;
+  private final double freeShare;
+  private final long available;
+  private final long pendingRelease;
+  private final long checkpointBlocks;
+  private final SegmentTable.Usage usage;
+
+  /** Call with the volume's lock held. */
+  CleaningPolicy(VolumeState state, boolean full, long sharedEnd, Set<Long> unreadable) {
+    detached = state.detached;
+    fill = state.segmentFill;
+    available = state.space.available(full);
+    free = full ? 0 : state.space.free();
+    freeShare = full ? 0 : state.space.freeShare();
+    pendingRelease = state.space.pendingRelease();
+    checkpointBlocks = state.checkpointBlocks();
+    // A copy that exhausted the reserve would block the trims behind it.
+    usage = state.segments.usage(sharedEnd, !isShortOfSpace(), unreadable, available * 2 / 3);
+  }
+
+  boolean isShortOfSpace() {
+    return 2 * freeShare < TARGET;
+  }
+
+  long victim() {
+    return usage.victim();
+  }
+
+  /** How much more garbage there may be before writers must clean. */
+  long headroom() {
+    long least = Math.clamp(free / 4, fill / 2, 3L * fill);
+    long limit = Math.max((long) (usage.live() * Math.min(LIMIT, 4 * freeShare)), least);
+    return limit - usage.garbage() - usage.reclaimable();
+  }
+
+  boolean shouldCopy(boolean idle) {
+    long least = idle ? Math.max(16, fill / 32) : Math.clamp(free / 8, fill / 4, 2L * fill);
+    return usage.victim() >= 0 && usage.garbage() > Math.max(least, target());
+  }
+
+  private long target() {
+    return (long) (usage.live() * Math.min(detached ? DETACHED_TARGET : TARGET, 2 * freeShare));
+  }
+
+  /** The garbage that cleaning would remove before it reaches its target. */
+  long reclaimable() {
+    return Math.clamp(usage.garbage() - target(), 0, usage.cleanable());
+  }
+
+  boolean shouldCheckpoint(boolean idle) {
+    long worthwhile = Math.min(checkpointBlocks * CHECKPOINT_PAYOFF, available / 8);
+    return usage.reclaimable() > (idle && !shouldCopy(true) ? 0 : worthwhile);
+  }
+
+  boolean expectsSpace() {
+    long copyable = usage.victim() >= 0 || pendingRelease > 0 ? usage.cleanable() : 0;
+    return copyable + usage.reclaimable() + pendingRelease > 2L * fill;
+  }
+}

@@ -1,0 +1,225 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.LogEntry;
+import dev.ashlar.volume.log.RangeSet;
+import dev.ashlar.volume.log.RangeSet.Range;
+import dev.ashlar.volume.log.SegmentTable;
+import dev.ashlar.volume.map.BlockMap;
+import dev.ashlar.volume.map.Extent;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/**
+ * Rebuilds the state of a volume from a log that {@link Recovery} cannot read.
+ *
+ * <ol>
+ *   <li>Walk back through the readable footers to the newest readable checkpoint, if there is one.
+ *   <li>Rebuild the ranges of lost map pages from all earlier footers. This finds every live block,
+ *       because a live block's segment is never punched, but it can miss trims.
+ *   <li>Replay the later footers: all of them, or only those before the first lost one.
+ * </ol>
+ */
+final class FallbackRecovery {
+  /**
+   * @param isDamaged false if {@link Recovery} would have done
+   */
+  record Result(VolumeState state, Damage damage, boolean isDamaged) {}
+
+  /** A readable footer, and what is missing between its predecessor and it. */
+  private record Link(Footer footer, DamagedLog.Step back) {}
+
+  /** Blocks that were written to a position, or trimmed. */
+  private record Change(long block, int count, long position) {}
+
+  private final DamagedLog log;
+  private final VolumeConfig config;
+
+  /** The footers after the checkpoint, oldest first. */
+  private final Deque<Link> chain = new ArrayDeque<>();
+
+  private VolumeState state;
+  private RangeSet rebuilt = new RangeSet();
+  private boolean historyLost;
+  private boolean historyPunched;
+
+  private FallbackRecovery(DamagedLog log, VolumeConfig config) {
+    this.log = log;
+    this.config = config;
+    state = emptyState();
+  }
+
+  /**
+   * @param keepLaterWrites also apply writes that follow lost ones, at the cost of consistency
+   */
+  static Result recover(DamagedLog log, VolumeConfig config, boolean keepLaterWrites)
+      throws AshlarException {
+    return new FallbackRecovery(log, config).run(keepLaterWrites);
+  }
+
+  private VolumeState emptyState() {
+    return new VolumeState(log, config, log.newest().segmentBlocks());
+  }
+
+  private Result run(boolean keepLaterWrites) throws AshlarException {
+    List<Link> manifest = restoreNewestCheckpoint();
+    List<Footer> footers = chain.stream().map(Link::footer).toList();
+    int intact = (int) chain.stream().takeWhile(link -> !link.back.skippedLost()).count();
+    int kept = footers.size();
+    if (!keepLaterWrites && !manifest.isEmpty()) {
+      Footer beforeLoss = intact == 0 ? manifest.getLast().footer : footers.get(intact - 1);
+      kept = punchedSince(beforeLoss) ? kept : intact; // else that state has lost blocks too
+    }
+    List<Footer> replayed = footers.subList(0, kept);
+    Footer last = kept == 0 ? manifest.getLast().footer : replayed.getLast();
+    state.change(() -> {
+      addStoredSegments();
+      if (!manifest.isEmpty()) {
+        rebuildLostPages(manifest.getFirst().back);
+      }
+      for (Footer footer : replayed) {
+        apply(changes(footer));
+      }
+      state.tail.resumeAfter(last, replayed.size());
+    });
+
+    boolean holesMatter = punchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
+    boolean skippedHole = chain.stream().limit(kept).anyMatch(link -> link.back.skippedHole());
+    RangeSet uncertain = new RangeSet();
+    if (kept > intact || (skippedHole && holesMatter)) {
+      uncertain = RangeSet.of(0, Long.MAX_VALUE);
+    } else if (historyLost || (historyPunched && holesMatter)) {
+      uncertain = rebuilt;
+    }
+    long size = last.volumeBytes();
+    return new Result(
+        state,
+        new Damage(
+            log.storedBlocks(last.position() + 1, Long.MAX_VALUE) * BLOCK_BYTES,
+            footers.stream().skip(kept).anyMatch(footer -> !changes(footer).isEmpty()),
+            uncertain.within(0, Math.ceilDiv(size, BLOCK_BYTES)).stream()
+                .map(r -> new Range(r.start() * BLOCK_BYTES, Math.min(size, r.end() * BLOCK_BYTES)))
+                .toList()),
+        log.newest().position() + 1 < log.size() / BLOCK_BYTES
+            || manifest.isEmpty()
+            || manifest.getFirst().footer.start() != log.newest().checkpoint()
+            || intact < footers.size()
+            || !rebuilt.isEmpty());
+  }
+
+  private boolean punchedSince(Footer footer) {
+    return log.storedBlocks(0, footer.position() + 1) < footer.logBlocks();
+  }
+
+  /** Returns the batches of its manifest, or none if no checkpoint is left. */
+  private List<Link> restoreNewestCheckpoint() throws AshlarException {
+    Set<Long> checkpoints = new HashSet<>();
+    for (Footer footer = log.newest(); footer != null; footer = chain.getFirst().back.footer()) {
+      chain.addFirst(new Link(footer, log.before(footer)));
+      checkpoints.add(footer.checkpoint());
+      List<Link> manifest = checkpoints.contains(footer.start()) ? leadingManifest() : List.of();
+      if (!manifest.isEmpty() && tryRestore(manifest)) {
+        manifest.forEach(_ -> chain.removeFirst());
+        return manifest;
+      }
+    }
+    return List.of();
+  }
+
+  /** The batches of the manifest that starts the chain, or none if one of them is missing. */
+  private List<Link> leadingManifest() {
+    List<Link> batches = new ArrayList<>();
+    for (Link link : chain) {
+      if (!batches.isEmpty() && link.footer.previous() != batches.getLast().footer.position()) {
+        break;
+      }
+      batches.add(link);
+      if (link.footer.checkpoint() == chain.getFirst().footer.start()) {
+        return batches;
+      }
+    }
+    return List.of();
+  }
+
+  private boolean tryRestore(List<Link> manifest) throws AshlarException {
+    try {
+      var numbers = Recovery.readManifest(log, manifest.stream().map(Link::footer).toList());
+      state.change(() -> state.map.restore(numbers));
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST) {
+        throw e;
+      }
+      state = emptyState();
+      return false;
+    }
+  }
+
+  /** Extends the table to the end of the log, including segments without a readable footer. */
+  private void addStoredSegments() {
+    SegmentTable segments = state.segments;
+    for (Range range : log.stored().within(segments.end(), Long.MAX_VALUE)) {
+      for (long at = range.start(); at < range.end(); at = segments.end()) {
+        segments.extendThrough(
+            Math.min(range.end(), segments.segmentOf(at) + segments.segmentBlocks()) - 1);
+      }
+    }
+  }
+
+  private void rebuildLostPages(DamagedLog.Step beforeCheckpoint) throws AshlarException {
+    rebuilt = state.map.dropLostPages();
+    if (rebuilt.isEmpty()) {
+      return;
+    }
+    Deque<Change> history = new ArrayDeque<>();
+    for (DamagedLog.Step step = beforeCheckpoint; ; ) {
+      historyLost |= step.skippedLost();
+      historyPunched |= step.skippedHole();
+      if (step.footer() == null) {
+        break;
+      }
+      for (Change change : changes(step.footer()).reversed()) {
+        for (Range part : rebuilt.within(change.block, change.block + change.count)) {
+          long position =
+              change.position == Extent.UNMAPPED
+                  ? Extent.UNMAPPED
+                  : change.position + part.start() - change.block;
+          history.addFirst(new Change(part.start(), (int) part.length(), position));
+        }
+      }
+      step = log.before(Objects.requireNonNull(step.footer()));
+    }
+    state.map.recount();
+    apply(history);
+  }
+
+  private static List<Change> changes(Footer footer) {
+    List<Change> changes = new ArrayList<>();
+    long position = footer.start();
+    for (LogEntry entry : footer.entries()) {
+      switch (entry.kind()) {
+        case DATA -> changes.add(new Change(entry.block(), entry.count(), position));
+        case TRIM -> changes.add(new Change(entry.block(), entry.count(), Extent.UNMAPPED));
+        case MAP_PAGE, MANIFEST -> {}
+      }
+      position += entry.payloadBlocks();
+    }
+    return changes;
+  }
+
+  private void apply(Iterable<Change> changes) throws AshlarException {
+    BlockMap map = state.map;
+    for (Change change : changes) {
+      map.assign(change.block, change.count, change.position);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.LogWriter;
+import dev.ashlar.volume.map.Extent;
+
+/**
+ * Decides which writes may use the reserve while the cluster is full.
+ *
+ * <p>Overwrites may, because the {@link Cleaner} takes back what they cost. New data has a small
+ * allowance, since a file system must write to its journal before it can delete a file. Large
+ * writes get only half of it, so that a writer that fills the volume leaves room for the journal.
+ * The allowance is renewed once refused writes have stopped coming. Nothing is admitted into the
+ * last part of the reserve, which trims and cleaning need.
+ */
+final class FullClusterAdmission {
+  private static final int SMALL_WRITE_BLOCKS = 32;
+  private static final long MAX_ALLOWANCE_BLOCKS = 16_384;
+  private static final long RENEWAL_QUIET_NS = 1_000_000_000;
+
+  private final VolumeState state;
+  private final LogWriter writer;
+  private final Cleaner cleaner;
+
+  // Guarded by the volume's lock.
+  private long allowance = -1;
+  private long spent;
+  private boolean refused;
+  private long refusedNs;
+  private boolean starved;
+  private long starvedSinceNs;
+
+  FullClusterAdmission(VolumeState state, LogWriter writer, Cleaner cleaner) {
+    this.state = state;
+    this.writer = writer;
+    this.cleaner = cleaner;
+  }
+
+  /** Fails with RETRY if the write must wait for space that is being freed, or with NO_SPACE. */
+  void admit(long offset, int length) throws AshlarException {
+    if (!writer.checkFull()) {
+      state.change(() -> {
+        allowance = -1;
+        starved = false;
+      });
+      return;
+    }
+    long first = offset / BLOCK_BYTES;
+    long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
+    long added = addedBlocks(first, end);
+    if (state.locked(() -> tryAdmit(end - first, added))) {
+      return;
+    }
+    if (state.locked(this::isBrieflyStarved) || cleaner.expectsSpace()) {
+      var _ = cleaner.step(false);
+      throw new AshlarException(
+          ErrorCode.RETRY, "The cluster is full and space is being reclaimed; try again");
+    }
+    state.change(() -> {
+      refused = true;
+      refusedNs = state.config.clock().getAsLong();
+    });
+    throw new AshlarException(
+        ErrorCode.NO_SPACE,
+        "The cluster is full: delete files in the volume and trim it, remove snapshots or other"
+            + " files, or add disks");
+  }
+
+  /** The blocks whose writing frees nothing: unmapped ones, and those that a snapshot keeps. */
+  private long addedBlocks(long first, long end) throws AshlarException {
+    long added = 0;
+    for (long block = first; block < end; ) {
+      Extent extent = state.lookup(block, end - block);
+      added += !extent.isMapped() || cleaner.isShared(extent.position()) ? extent.count() : 0;
+      block += extent.count();
+    }
+    return added;
+  }
+
+  private boolean tryAdmit(long blocks, long added) {
+    long now = state.config.clock().getAsLong();
+    long available = state.space.remaining();
+    long floor = Math.min(state.segmentFill, state.config.reserveBytes() / BLOCK_BYTES / 4);
+    if (available - blocks < (added > 0 ? 5 * floor / 2 : 2 * floor)) {
+      starvedSinceNs = starved ? starvedSinceNs : now;
+      starved = true;
+      return false;
+    }
+    starved = false;
+    if (allowance < 0 || (refused && now - refusedNs >= RENEWAL_QUIET_NS)) {
+      allowance = Math.min(available / 8, MAX_ALLOWANCE_BLOCKS);
+      spent = 0;
+      refused = false;
+    }
+    if (added > 0 && spent + added > (blocks > SMALL_WRITE_BLOCKS ? allowance / 2 : allowance)) {
+      return false;
+    }
+    spent += added;
+    return true;
+  }
+
+  /** Whether the reserve has been low for so short a time that deletions may still refill it. */
+  private boolean isBrieflyStarved() {
+    return starved && state.config.clock().getAsLong() - starvedSinceNs < LogWriter.RESERVE_WAIT_NS;
+  }
+}

@@ -1,0 +1,157 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.LogTail;
+import dev.ashlar.volume.log.RangeSet;
+import dev.ashlar.volume.log.RangeSet.Range;
+import dev.ashlar.volume.map.Extent;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the lost blocks of a volume, and removes everything lost from its log. */
+public final class Salvage {
+  private static final int PIECE_BLOCKS = LogTail.MAX_BATCH_BLOCKS;
+
+  /**
+   * What a loss costs.
+   *
+   * @param damage null if the volume has its last acknowledged state, apart from {@code lost}
+   * @param lost byte ranges of the volume whose data is gone
+   */
+  public record Report(@Nullable Damage damage, List<Range> lost) {
+    public long lostBytes() {
+      return lost.stream().mapToLong(Range::length).sum();
+    }
+  }
+
+  @FunctionalInterface
+  private interface PieceHandler {
+    void accept(long offset, ByteBuffer data) throws AshlarException;
+  }
+
+  private Salvage() {}
+
+  /** Reads a whole log, and returns the byte ranges that contain lost blocks. */
+  public static RangeSet survey(LogSource log, LongConsumer progress) throws AshlarException {
+    RangeSet suspect = new RangeSet();
+    ByteBuffer buffer = ByteBuffer.allocate(PIECE_BLOCKS * BLOCK_BYTES);
+    for (Range range : log.storedRanges()) {
+      for (long at = range.start(); at < range.end(); at += buffer.capacity()) {
+        int length = (int) Math.min(buffer.capacity(), range.end() - at);
+        try {
+          log.read(at, buffer.clear().limit(length));
+        } catch (AshlarException e) {
+          if (e.code() != ErrorCode.DATA_LOST) {
+            throw e;
+          }
+          suspect.add(at, at + length);
+        }
+        progress.accept(length);
+      }
+    }
+    return suspect;
+  }
+
+  /** Tells what readers miss, reading only the data in the {@code suspect} bytes of the log. */
+  public static Report inspect(LogSource log, RangeSet suspect, VolumeConfig config)
+      throws AshlarException {
+    DamagedLog damaged = new DamagedLog(log);
+    FallbackRecovery.Result result = FallbackRecovery.recover(damaged, config, false);
+    return readSuspects(result, damaged, new Volume(result.state(), null), suspect, (_, _) -> {});
+  }
+
+  /**
+   * Makes a log whole: copies the readable data out of every segment with a loss, unmaps the lost
+   * blocks and punches those segments out. This takes several commits, so use it on a copy.
+   *
+   * @param log reads the content that {@code file} has at first
+   * @param suspect the result of {@link #survey}
+   * @param keepLaterWrites also keep writes that follow lost ones, at the cost of consistency
+   */
+  public static Report repair(
+      LogSource log, LogFile file, RangeSet suspect, VolumeConfig config, boolean keepLaterWrites)
+      throws AshlarException {
+    long end = log.size();
+    DamagedLog damaged = new DamagedLog(new Continued(log, file));
+    FallbackRecovery.Result result = FallbackRecovery.recover(damaged, config, keepLaterWrites);
+    VolumeState state = result.state();
+    long segmentBytes = (long) state.segments.segmentBlocks() * BLOCK_BYTES;
+    RangeSet segments = new RangeSet();
+    for (Range range : suspect.ranges()) {
+      segments.add(
+          range.start() / segmentBytes * segmentBytes,
+          Math.min(end, Math.ceilDiv(range.end(), segmentBytes) * segmentBytes));
+    }
+    Volume volume = new Volume(state, file);
+    state.change(() -> state.tail.startSegmentFrom(end / BLOCK_BYTES));
+    Report report = readSuspects(result, damaged, volume, segments, volume::append);
+    for (Range range : report.lost) {
+      volume.trim(range.start(), range.length());
+    }
+    state.change(() -> {
+      state.map.relocatePages(at -> segments.overlaps(at * BLOCK_BYTES, (at + 1) * BLOCK_BYTES));
+      state.checkpoint();
+    });
+    volume.flush();
+    return report;
+  }
+
+  private static Report readSuspects(
+      FallbackRecovery.Result result,
+      DamagedLog log,
+      Volume volume,
+      RangeSet suspect,
+      PieceHandler handler)
+      throws AshlarException {
+    RangeSet lost = new RangeSet();
+    ByteBuffer buffer = ByteBuffer.allocate(PIECE_BLOCKS * BLOCK_BYTES);
+    long blocks = Math.ceilDiv(volume.size(), BLOCK_BYTES);
+    for (long block = 0; block < blocks; ) {
+      Extent extent = result.state().lookup(block, blocks - block);
+      int count = extent.isMapped() ? Math.min(extent.count(), PIECE_BLOCKS) : extent.count();
+      long from = extent.position() * BLOCK_BYTES;
+      if (extent.isMapped()
+          && (log.isPunched(extent.position())
+              || suspect.overlaps(from, from + (long) count * BLOCK_BYTES))) {
+        long offset = block * BLOCK_BYTES;
+        buffer.clear().limit((int) Math.min((long) count * BLOCK_BYTES, volume.size() - offset));
+        LenientReader reader = new LenientReader(volume);
+        reader.read(offset, buffer);
+        int done = 0;
+        for (Range gap : reader.lost()) {
+          lost.add(gap.start(), gap.end());
+          handler.accept(offset + done, buffer.slice(done, (int) (gap.start() - offset) - done));
+          done = (int) (gap.end() - offset);
+        }
+        handler.accept(offset + done, buffer.position(done));
+      }
+      block += count;
+    }
+    return new Report(result.isDamaged() ? result.damage() : null, lost.ranges());
+  }
+
+  /** The original log, followed by what has been appended to its copy. */
+  private record Continued(LogSource original, LogSource copy) implements LogSource {
+    @Override
+    public long size() {
+      return copy.size();
+    }
+
+    @Override
+    public void read(long offset, ByteBuffer target) throws AshlarException {
+      (offset < original.size() ? original : copy).read(offset, target);
+    }
+
+    @Override
+    public List<Range> storedRanges() throws AshlarException {
+      return original.storedRanges();
+    }
+  }
+}
