@@ -26,7 +26,6 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 public final class VolumeGuard {
   private static final int PAGE_ENTRIES = 200;
-  private static final long CLIENT_LOCKS_START = 1L << 62;
 
   /**
    * @param directory the inode of the volume directory, or 0 if there is none
@@ -135,7 +134,7 @@ public final class VolumeGuard {
         new PosixRequest.TestLock(
             0,
             new PosixCommand.LockKey(inode, false, 0),
-            new PosixCommand.LockRange(CLIENT_LOCKS_START, FileLocks.END, true),
+            new PosixCommand.LockRange(VolumeFiles.CLIENT_LOCKS_START, FileLocks.END, true),
             0);
     return fs.services().masters().query(test, MasterReply.class) instanceof PosixReply.Blocked lock
         ? Optional.of(lock.host())

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 class VolumeGuestTest {
   private static final Path MANUAL = Path.of("../docs/VIRTUAL-MACHINES.md");
   private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
+  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(15);
   private static final int GATEWAY_KILLS = 3;
   private static final int FILES_PER_PHASE = 9;
 
@@ -183,16 +185,9 @@ class VolumeGuestTest {
               "-m 1536 -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap -device virtio-net-pci,netdev=relay,romfile= -netdev 'user,id=relay,restrict=on"
                   + relays
                   + "'");
-      for (String step :
-          List.of(
-              "mapped /dev/nbd",
-              " 67108864 write back",
-              "wrote first",
-              "wrote second",
-              "wrote third",
-              "is in use",
-              "unmapped")) {
-        guest.awaitOutput(step);
+      Await.until("the guest powers off", JAVA_IN_GUEST, () -> !guest.process().isAlive());
+      for (String step : List.of("mapped /dev/nbd0 67108864 write back", "is in use", "unmapped")) {
+        assertTrue(guest.output().contains(step), guest.output());
       }
       rig.volume("export vm1 ./copy");
       rig.sh(

@@ -129,6 +129,21 @@ class VolumeMapTest {
   }
 
   @Test
+  void aForcedDetachEndsTheMapping() {
+    rig.volume("create taken 8m");
+    String device = map("taken");
+    rig.sh(
+        """
+        exec 5< %1$s
+        dd if=data of=%1$s bs=1M oflag=direct
+        ./ashlar volume detach --force taken
+        if dd if=/dev/zero of=%1$s bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
+        """
+            .formatted(device));
+    rig.sh("cmp -n 4M data " + map("taken"));
+  }
+
+  @Test
   void badInputLeavesNoMapping() {
     rig.tryVolume("import - short", new byte[] {1}).mustSucceed();
     rig.mustFail("./ashlar volume map missing", "does not exist");

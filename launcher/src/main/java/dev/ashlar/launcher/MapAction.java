@@ -10,6 +10,7 @@ import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.mount.linux.Libc;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.volume.VolumeIdentity;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.cli.VolumeAction;
@@ -113,8 +114,15 @@ final class MapAction {
       Mapping mapping = new Mapping(directory, cluster, name.toString(), readOnly, identity());
       Optional<LocalDevice> device = mapping.device();
       if (device.isPresent() && mapping.supervisor().process().isPresent()) {
-        MappingSupervisor.requireSameVolume(
-            Mapping.load(directory).orElse(mapping), mapping.identity());
+        if (!Mapping.load(directory).equals(Optional.of(mapping))) {
+          throw new FailedException(
+              device.get().path()
+                  + " shows an earlier state of "
+                  + name
+                  + "; run 'ashlar volume unmap "
+                  + device.get().path()
+                  + "' first");
+        }
         print(device.get());
         return ExitCode.GOOD;
       }
@@ -128,7 +136,7 @@ final class MapAction {
       ShutdownHook.onStop(supervisor::stop);
       ShutdownHook.install();
     }
-    supervisor.awaitDetach();
+    supervisor.awaitEnd();
     supervisor.stop();
     return ExitCode.GOOD;
   }
@@ -220,9 +228,9 @@ final class MapAction {
   }
 
   /** Keeps no connection: only the gateway needs one. */
-  private long identity() throws IOException {
+  private String identity() throws IOException {
     try (call) {
-      return call.volumes().identity(name);
+      return VolumeIdentity.of(call.fs(), name, !readOnly);
     } catch (UsageException e) {
       throw new IllegalStateException("The options were checked at the start", e);
     }

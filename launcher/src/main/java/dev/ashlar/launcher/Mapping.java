@@ -31,10 +31,10 @@ import org.jspecify.annotations.NullMarked;
  * The record of a mapped volume: a directory that outlives the mapping's processes. The name of the
  * directory is also the label of the block device.
  *
- * @param identity of the volume when it was mapped; a rollback changes it
+ * @param identity of the volume when it was mapped; a rollback or a forced detach changes it
  */
 @NullMarked
-record Mapping(Path directory, String cluster, String volume, boolean readOnly, long identity) {
+record Mapping(Path directory, String cluster, String volume, boolean readOnly, String identity) {
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
   private static final String FILE = "mapping.properties";
@@ -114,7 +114,7 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
             saved.getProperty("cluster", ""),
             saved.getProperty("volume", ""),
             Boolean.parseBoolean(saved.getProperty("readOnly")),
-            Long.parseLong(saved.getProperty("identity", "0"))));
+            saved.getProperty("identity", "")));
   }
 
   void save() throws IOException {
@@ -126,7 +126,7 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     saved.setProperty("cluster", cluster);
     saved.setProperty("volume", volume);
     saved.setProperty("readOnly", String.valueOf(readOnly));
-    saved.setProperty("identity", String.valueOf(identity));
+    saved.setProperty("identity", identity);
     Path fresh = directory.resolve(FILE + ".new");
     try (Writer writer = Files.newBufferedWriter(fresh)) {
       saved.store(writer, null);
@@ -164,6 +164,9 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
    * lock.
    */
   void remove(boolean force) throws IOException, InterruptedException {
+    if (force) {
+      stop(supervisor(), Duration.ZERO); // fails I/O that would keep a loop device from detaching
+    }
     Optional<LocalDevice> device = device();
     if (device.isPresent()) {
       device.get().detach();

@@ -5,12 +5,15 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.LoopDriver;
 import dev.ashlar.mount.block.NbdDriver;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.OpenExport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,12 +31,7 @@ final class MappingSupervisor {
   /** Reads the current identity of the volume from the cluster. */
   @FunctionalInterface
   interface IdentitySource {
-    long get() throws IOException;
-  }
-
-  @FunctionalInterface
-  private interface Wait {
-    void run() throws InterruptedException;
+    String get() throws IOException;
   }
 
   private final Mapping mapping;
@@ -41,7 +39,7 @@ final class MappingSupervisor {
   private final IdentitySource identity;
   private final Duration patience;
   private final NbdClient client;
-  private Wait end = () -> {};
+  private final CountDownLatch ended = new CountDownLatch(1);
 
   /**
    * @param patience how long I/O waits for a gateway
@@ -66,22 +64,15 @@ final class MappingSupervisor {
           NbdDriver.connect(
               mapping.label(), export.socket(), export.size(), export.flags(), patience);
     }
-    Thread thread =
-        Thread.ofPlatform()
-            .daemon()
-            .name("mapping-supervisor")
-            .start(() -> supervise(driver, export));
+    Thread.ofPlatform().daemon().name("mapping-supervisor").start(() -> supervise(driver, export));
     if (driver == LocalDevice.Driver.LOOP) {
-      LoopDriver loop =
-          LoopDriver.attach(
-              mapping.label(),
-              new GatewayDisk(client),
-              export.size(),
-              export.isReadOnly(),
-              mapping.mountPoint());
-      end = loop::awaitDetach;
-    } else {
-      end = thread::join;
+      LoopDriver.attach(
+          mapping.label(),
+          new GatewayDisk(client),
+          export.size(),
+          export.isReadOnly(),
+          mapping.mountPoint(),
+          ended::countDown);
     }
     return mapping
         .device()
@@ -89,9 +80,9 @@ final class MappingSupervisor {
             () -> new FailedException("The new device is not listed in /sys/block; mount /sys"));
   }
 
-  /** Waits until the device has been detached. */
-  void awaitDetach() throws InterruptedException {
-    end.run();
+  /** Waits until the device has been detached, or cannot be served any longer. */
+  void awaitEnd() throws InterruptedException {
+    ended.await();
   }
 
   private void supervise(LocalDevice.Driver driver, OpenExport first) {
@@ -110,20 +101,31 @@ final class MappingSupervisor {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    } finally {
+      ended.countDown();
     }
   }
 
-  /** Tries until it succeeds or the device is gone. */
+  /** Tries until it succeeds, the device is gone, or the volume is no longer this mapping's. */
   private Optional<OpenExport> reconnect() throws InterruptedException {
     while (true) {
       try {
-        if (mapping.device().isEmpty()) {
-          return Optional.empty();
-        }
-        requireSameVolume(mapping, identity.get()); // waits for the cluster without the lock
+        boolean sameVolume = hasSameVolume(); // waits for the cluster without the lock
         try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
           Optional<LocalDevice> device = mapping.device();
-          return device.isEmpty() ? Optional.empty() : Optional.of(reconnect(device.get()));
+          if (device.isPresent() && sameVolume) {
+            return Optional.of(reconnect(device.get()));
+          }
+          if (device.isPresent()) { // the kernel has cached content that may be outdated
+            LOG.error(
+                "{} was detached by force, replaced or removed; {} now fails all I/O",
+                mapping.volume(),
+                device.get().path());
+            client.giveUp();
+            device.get().detach();
+            Mapping.stop(mapping.gateway(), Duration.ZERO);
+          }
+          return Optional.empty();
         }
       } catch (IOException e) {
         LOG.warn("Cannot reconnect {}, will retry: {}", mapping.volume(), Program.explain(e));
@@ -147,14 +149,14 @@ final class MappingSupervisor {
     return export;
   }
 
-  /** A device must not continue on other content: the kernel has cached the old one. */
-  static void requireSameVolume(Mapping mapping, long identity) throws FailedException {
-    if (identity != mapping.identity()) {
-      throw new FailedException(
-          mapping.volume()
-              + " was rolled back or replaced after it was mapped; unmount its device and run 'ashlar volume unmap "
-              + mapping.volume()
-              + "'");
+  private boolean hasSameVolume() throws IOException {
+    try {
+      return identity.get().equals(mapping.identity());
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_FOUND) {
+        return false;
+      }
+      throw e;
     }
   }
 

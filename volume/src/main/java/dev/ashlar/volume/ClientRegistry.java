@@ -4,6 +4,7 @@ import dev.ashlar.client.LockConflict;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.access.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +24,7 @@ record ClientRegistry(Catalog catalog) {
   static final long ANONYMOUS = 1L << 60;
 
   static final long READ_ONLY = 1L << 61;
-  static final long WRITABLE = 1L << 62;
+  static final long WRITABLE = VolumeFiles.CLIENT_LOCKS_START;
 
   /** Changes with every forced detach. */
   static final String DETACHED = "system.volume.detached";

@@ -42,19 +42,16 @@ public final class LoopDriver {
     void flush() throws IOException;
   }
 
-  private final FuseDevice fuse;
-
-  private LoopDriver(FuseDevice fuse) {
-    this.fuse = fuse;
-  }
+  private LoopDriver() {}
 
   /**
    * Creates a device, which {@link LocalDevice#find} finds by its label.
    *
    * @param mountPoint an empty directory, needed only during this call
    */
-  public static LoopDriver attach(
-      String label, Disk disk, long size, boolean readOnly, Path mountPoint) throws IOException {
+  public static void attach(
+      String label, Disk disk, long size, boolean readOnly, Path mountPoint, Runnable onDetach)
+      throws IOException {
     FuseDevice fuse =
         FuseDevice.mount(
             mountPoint,
@@ -72,7 +69,7 @@ public final class LoopDriver {
         Libc.close(file);
       }
       Libc.unmount(mountPoint, Libc.MNT_DETACH);
-      return new LoopDriver(fuse);
+      Thread.ofPlatform().daemon().name("loop-device").start(() -> awaitEnd(fuse, onDetach));
     } catch (Errno e) {
       fuse.close();
       throw new IOException(
@@ -83,9 +80,13 @@ public final class LoopDriver {
     }
   }
 
-  /** Waits until the device has been detached. */
-  public void awaitDetach() throws InterruptedException {
-    fuse.awaitUnmount();
+  private static void awaitEnd(FuseDevice fuse, Runnable onDetach) {
+    try {
+      fuse.awaitUnmount();
+      onDetach.run();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   private static void configureFreeDevice(int file, boolean readOnly) {

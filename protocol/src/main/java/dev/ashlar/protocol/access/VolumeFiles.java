@@ -7,6 +7,9 @@ public final class VolumeFiles {
   /** Begins the name of a log that is still being created or rolled back. */
   public static final String TEMPORARY_PREFIX = ".unfinished-";
 
+  /** A gateway whose clients may write holds a shared lock on the log at or beyond this offset. */
+  public static final long CLIENT_LOCKS_START = 1L << 62;
+
   private VolumeFiles() {}
 
   public static String temporaryPrefix(String volume) {

@@ -6,6 +6,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
@@ -49,17 +50,21 @@ public final class VolumeCall implements AutoCloseable {
   }
 
   /** Connects to the cluster on first use. */
-  public Volumes volumes() throws UsageException, IOException {
+  public AshlarFileSystem fs() throws UsageException, IOException {
     if (connection == null) {
       connection = Connection.open(in);
     }
+    return connection.fs();
+  }
+
+  public Volumes volumes() throws UsageException, IOException {
     String process =
         "ashlar volume "
             + in.operands().getFirst()
             + " (pid "
             + ProcessHandle.current().pid()
             + ")";
-    return new Volumes(connection.fs(), RealWorld.INSTANCE, process, IO_TIMEOUT);
+    return new Volumes(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT);
   }
 
   public String operand(int index) {
@@ -125,7 +130,7 @@ public final class VolumeCall implements AutoCloseable {
     return path;
   }
 
-  /** Disconnects from the cluster. {@link #volumes} connects again. */
+  /** Disconnects from the cluster. {@link #fs} connects again. */
   @Override
   public void close() throws IOException {
     if (connection != null) {

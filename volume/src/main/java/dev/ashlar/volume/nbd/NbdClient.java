@@ -3,6 +3,7 @@ package dev.ashlar.volume.nbd;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
@@ -23,6 +24,9 @@ public final class NbdClient {
   private static final int REPLY_BYTES = 16;
   private static final long MAX_TRIM_BYTES = 1 << 30;
 
+  /** Lets the server report its own timeout first. */
+  private static final Duration SERVER_GRACE = Duration.ofSeconds(30);
+
   /** The result of a request whose connection ended. */
   private static final int UNANSWERED = -1;
 
@@ -32,6 +36,7 @@ public final class NbdClient {
   private final Map<Long, Pending> pending = new HashMap<>();
   private @Nullable SocketChannel connection;
   private long lastCookie;
+  private boolean givenUp;
 
   /**
    * @param patience how long a request waits for a connection
@@ -58,6 +63,12 @@ public final class NbdClient {
         pending.clear();
       }
     }
+  }
+
+  /** No connection will follow, so requests fail instead of waiting for one. */
+  public synchronized void giveUp() {
+    givenUp = true;
+    notifyAll();
   }
 
   private void receiveReply(SocketChannel socket) throws IOException {
@@ -115,8 +126,14 @@ public final class NbdClient {
         pending.put(++lastCookie, request);
         header.putLong(lastCookie).putLong(offset).putInt(length).flip();
       }
+      var _ =
+          request
+              .error
+              .copy()
+              .orTimeout(patience.plus(SERVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
+              .exceptionally(_ -> abandon(socket));
       send(socket, header, source.duplicate());
-      error = request.error.join(); // the gateway has its own timeout
+      error = request.error.join();
     }
     if (error == Nbd.ENOSPC) {
       throw new AshlarException(ErrorCode.NO_SPACE, "The cluster is full");
@@ -131,6 +148,9 @@ public final class NbdClient {
       if (connection != null) {
         return connection;
       }
+      if (givenUp) {
+        throw new IOException("The export is no longer served");
+      }
       try {
         TimeUnit.NANOSECONDS.timedWait(this, left);
       } catch (InterruptedException e) {
@@ -141,15 +161,23 @@ public final class NbdClient {
     throw new IOException("No gateway answered within " + patience.toSeconds() + " s");
   }
 
-  /** After a failure, closing the socket makes {@link #serve} release the request. */
-  private static void send(SocketChannel socket, ByteBuffer header, ByteBuffer payload)
-      throws IOException {
+  private static void send(SocketChannel socket, ByteBuffer header, ByteBuffer payload) {
     synchronized (socket) {
       try {
         OpenExport.send(socket, header, payload);
       } catch (IOException e) {
-        socket.close();
+        var _ = abandon(socket);
       }
+    }
+  }
+
+  /** Closing the socket makes {@link #serve} release its requests. */
+  private static int abandon(SocketChannel socket) {
+    try {
+      socket.close();
+      return UNANSWERED;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 }
