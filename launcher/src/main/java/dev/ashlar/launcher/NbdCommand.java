@@ -10,6 +10,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.RealWorld;
@@ -39,6 +40,7 @@ final class NbdCommand implements CliCommand {
   private static final String DEFAULT_ADDRESS = "127.0.0.1:10809";
   private static final Duration DEFAULT_IO_TIMEOUT = Duration.ofMinutes(10);
   private static final long MIN_MEMORY_BYTES = 8L << 20;
+  private static final long MIN_CLIENT_MEMORY_BYTES = 32L << 20;
 
   @Override
   public String name() {
@@ -119,7 +121,7 @@ final class NbdCommand implements CliCommand {
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
-            AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
+            AshlarFileSystem.connect(clientConfig(in, memory), CredentialsOption.load(in));
         Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
       String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
@@ -197,6 +199,13 @@ final class NbdCommand implements CliCommand {
     } catch (UnknownHostException e) {
       throw new UsageException("--listen: the host of '" + text + "' is unknown", e);
     }
+  }
+
+  /** Each of the client's three pools gets at most half of {@code --memory}. */
+  private static ClientConfig clientConfig(Invocation in, long memory) throws UsageException {
+    ClientConfig config = Connection.config(in);
+    return config.withMemoryBytes(
+        Math.min(config.memoryBytes(), Math.max(MIN_CLIENT_MEMORY_BYTES, memory / 2)));
   }
 
   private static CacheMode cache(Invocation in) throws UsageException {

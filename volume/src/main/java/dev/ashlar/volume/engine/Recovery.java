@@ -8,6 +8,7 @@ import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.NumberList;
+import dev.ashlar.volume.log.ReadAheadLog;
 import dev.ashlar.volume.map.Extent;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -20,7 +21,8 @@ import java.util.List;
 final class Recovery {
   private Recovery() {}
 
-  static VolumeState recover(LogSource log, VolumeConfig config) throws AshlarException {
+  static VolumeState recover(LogSource source, VolumeConfig config) throws AshlarException {
+    ReadAheadLog log = new ReadAheadLog(source);
     Footer last = Footer.readLast(log);
     Deque<Footer> footers = new ArrayDeque<>(List.of(last));
     while (footers.getFirst().start() > last.checkpoint()) {
@@ -37,6 +39,7 @@ final class Recovery {
     state.change(() -> {
       state.map.restore(manifest);
       manifestBatches.forEach(footer -> state.segments.extendThrough(footer.position()));
+      loadPages(footers, state);
       for (Footer footer : footers) {
         replay(footer, state);
       }
@@ -45,7 +48,22 @@ final class Recovery {
       }
       state.tail.resumeAfter(last, footers.size());
     });
+    log.stop();
     return state;
+  }
+
+  /** Caches the map pages that a replay changes, in the order in which checkpoints store them. */
+  private static void loadPages(Deque<Footer> footers, VolumeState state) throws AshlarException {
+    long[] blocks =
+        footers.stream()
+            .flatMap(footer -> footer.entries().stream())
+            .filter(entry -> entry.kind() == LogEntry.Kind.DATA)
+            .mapToLong(LogEntry::block)
+            .sorted()
+            .toArray();
+    for (long block : blocks) {
+      var _ = state.map.seek(block);
+    }
   }
 
   /** Replays the batches that another process has appended, unless they include a checkpoint. */

@@ -99,7 +99,7 @@ public final class LogTail {
     Batch batch = batchWithRoom(entry.payloadBlocks());
     long position = batch.end();
     batch.entries.add(entry);
-    batch.bytes.put(payload);
+    batch.put(payload);
     segments.extendThrough(batch.end());
     return position;
   }
@@ -170,9 +170,7 @@ public final class LogTail {
     }
     ByteBuffer spare = spareBuffers.poll();
     batch =
-        new Batch(
-            nextStart,
-            spare != null ? spare.clear() : ByteBuffer.allocate((batchBlocks + 1) * BLOCK_BYTES));
+        new Batch(nextStart, spare != null ? spare.clear() : ByteBuffer.allocate(0), batchBlocks);
     batches.put(batch.start, batch);
     segments.extendThrough(batch.start);
     open = batch;
@@ -194,7 +192,7 @@ public final class LogTail {
             mappedBlocks.getAsLong(),
             segments.totalWritten(),
             batch.entries);
-    batch.bytes.put(footer.encode());
+    batch.put(ByteBuffer.wrap(footer.encode()));
     lastFooter = footer.position();
     nextStart = batch.end();
     batchesSinceCheckpoint++;
@@ -211,7 +209,7 @@ public final class LogTail {
   void dropBefore(long position, long spareBytes) {
     Map<Long, Batch> durable = batches.headMap(position);
     for (Batch batch : durable.values()) {
-      if ((long) spareBuffers.size() * batchBlocks * BLOCK_BYTES < spareBytes) {
+      if ((spareBuffers.size() + 1L) * batchBlocks * BLOCK_BYTES < spareBytes) {
         spareBuffers.push(batch.bytes);
       }
     }
