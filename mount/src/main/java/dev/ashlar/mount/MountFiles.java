@@ -151,7 +151,7 @@ record MountFiles(
             retry.run(() ->
                 handles
                     .file(target)
-                    .cloneFrom(handles.file(source), sourceOffset, targetOffset, length)));
+                    .clonePrefixFrom(handles.file(source), sourceOffset, targetOffset, length)));
   }
 
   @Override
