@@ -145,6 +145,7 @@ final class NbdCommand implements CliCommand {
           in.has("socket")
               ? scheme + "+unix:///NAME?socket=" + where
               : scheme + "://" + where + "/NAME");
+      GarbageLimit.start(memory);
       Serving.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
     }
