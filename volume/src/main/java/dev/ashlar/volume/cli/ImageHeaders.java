@@ -78,7 +78,7 @@ final class ImageHeaders {
 
   /** The text up to the first NUL. */
   private static String text(ByteBuffer bytes) {
-    return new String(bytes.array(), StandardCharsets.ISO_8859_1).split("\0", 2)[0];
+    return StandardCharsets.ISO_8859_1.decode(bytes.duplicate()).toString().split("\0", 2)[0];
   }
 
   /** Bytes beyond the end of the file read as zeros. */

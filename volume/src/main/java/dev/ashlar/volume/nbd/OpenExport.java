@@ -49,7 +49,7 @@ public record OpenExport(SocketChannel socket, long size, int flags) {
       } else if (type == Nbd.REP_ACK && export != null) {
         return export;
       } else {
-        throw new IOException(new String(body.array(), StandardCharsets.UTF_8));
+        throw new IOException(StandardCharsets.UTF_8.decode(body).toString());
       }
     }
   }
