@@ -1,0 +1,84 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Two disks fail: one volume loses the end of its log, another a part of every stripe. */
+@NullMarked
+@Tag("extended")
+class VolumeSalvageTest {
+  @Test
+  void aLossCostsOnlyWhatWasLost(@TempDir Path dir) throws IOException {
+    VolumeRig.requireClients();
+    try (LocalCluster cluster = LocalCluster.start(1, 4, "mirror-3");
+        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(List.of(cluster.address())));
+        VolumeRig rig = new VolumeRig(cluster, dir)) {
+      rig.sh("head -c 8M /dev/urandom > image");
+      rig.volume("import ./image striped --policy rs-3-1");
+      rig.volume("import ./image disk");
+      assertTrue(rig.volume("salvage disk").contains("lost nothing"));
+      fs.setPolicy(fs.resolve("/.volumes/striped").attr().inode(), "mirror-2");
+      fs.setPolicy(fs.resolve("/.volumes/disk").attr().inode(), "mirror-2");
+      rig.volume("resize disk 9m");
+      rig.volume("snapshot disk@old");
+      failDisksOfLastChunk(cluster, fs, fs.resolve("/.volumes/disk").attr());
+
+      Await.until(
+          "fsck describes the volumes",
+          VolumeRig.LIMIT,
+          () -> {
+            String found = cluster.run("fsck").out();
+            return found.contains("volume disk@old: Recent writes are lost")
+                && found.contains("volume striped: ");
+          });
+      assertEquals(3, rig.volume("list").lines().count());
+      assertTrue(rig.volume("info disk").contains("Damage:"));
+      Shell.Result export = rig.tryVolume("export disk ./earlier", new byte[0]).mustSucceed();
+      assertTrue(export.err().contains("earlier consistent state"), export.err());
+      rig.volumeFails("export --skip-errors striped ./readable", 1, "lost");
+      VolumeRig.Job gateway = rig.gateway("a");
+      rig.sh(
+          """
+          cmp -n 8M image earlier
+          nbdcopy $(uri a disk) - | cmp - earlier
+          [ $(stat -c %s readable) -le $((8 << 20)) ]
+          { cmp -l image readable || true; } | awk '$3 != 0 { exit 1 }'
+          """);
+      gateway.awaitOutput("Volume disk is damaged");
+
+      assertTrue(rig.volume("salvage disk").contains("writable again"));
+      assertTrue(rig.volume("salvage striped").contains("writable again"));
+      rig.volume("rm disk@old");
+      assertFalse(cluster.run("fsck").out().contains("lost"));
+      rig.sh(
+          """
+          nbdcopy $(uri a disk) - | cmp - earlier
+          nbdcopy $(uri a striped) - | cmp - readable
+          qemu-io -f raw -c 'write -P 3 0 8k' -c 'read -P 3 0 8k' $(uri a disk)
+          """);
+    }
+  }
+
+  private static void failDisksOfLastChunk(LocalCluster cluster, AshlarFileSystem fs, Attr log)
+      throws IOException {
+    var end = new ExtentRequest.GetExtents(log.inode(), log.version(), log.size() - 1, 1, 1, 0);
+    for (BlockPlace block : fs.extents(end).chunks().getFirst().place().blocks()) {
+      cluster.run("disk", "fail", "%016x".formatted(block.disk()), "--force").mustSucceed();
+    }
+  }
+}
