@@ -2,6 +2,7 @@ package dev.ashlar.volume;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -54,7 +55,7 @@ record Inspector(Catalog catalog) {
       throws AshlarException {
     return new VolumeInfo(
         name.toString(),
-        footer == null ? 0 : footer.volumeBytes(),
+        footer != null && (damage == null || footer.volumeBytes() < Volume.MAX_BYTES) ? footer.volumeBytes() : 0,
         footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
         footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
         file.policy(),

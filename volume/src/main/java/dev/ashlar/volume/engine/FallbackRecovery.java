@@ -89,7 +89,7 @@ final class FallbackRecovery {
       for (Footer footer : replayed) {
         apply(changes(footer));
       }
-      state.tail.resumeAfter(last, replayed.size());
+      state.tail.resumeAfter(withFinalSize(last), replayed.size());
     });
 
     boolean holesMatter = punchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
@@ -100,7 +100,7 @@ final class FallbackRecovery {
     } else if (historyLost || (historyPunched && holesMatter)) {
       uncertain = rebuilt;
     }
-    long size = last.volumeBytes();
+    long size = state.tail.volumeBytes();
     return new Result(
         state,
         new Damage(
@@ -114,6 +114,25 @@ final class FallbackRecovery {
             || manifest.getFirst().footer.start() != log.newest().checkpoint()
             || intact < footers.size()
             || !rebuilt.isEmpty());
+  }
+
+  /** A volume has the largest size until its import ends. If that end is lost, its data tells. */
+  private Footer withFinalSize(Footer last) throws AshlarException {
+    if (last.volumeBytes() < Volume.MAX_BYTES || last.position() + 1 == log.size() / BLOCK_BYTES) {
+      return last;
+    }
+    long newest = log.newest().volumeBytes();
+    boolean known =
+        newest < Volume.MAX_BYTES || log.newest().position() + 1 == log.size() / BLOCK_BYTES;
+    return new Footer(
+        last.segmentBlocks(),
+        last.position(),
+        last.previous(),
+        last.checkpoint(),
+        known ? newest : Math.max(1, state.map.end()) * BLOCK_BYTES,
+        last.mappedBlocks(),
+        last.logBlocks(),
+        last.entries());
   }
 
   private boolean punchedSince(Footer footer) {

@@ -267,6 +267,12 @@ public final class BlockMap {
     }
   }
 
+  /** The block after the last mapped one. */
+  public long end() throws AshlarException {
+    Page last = seek(Long.MAX_VALUE - 1).page;
+    return last.size == 0 ? 0 : last.end(last.size - 1);
+  }
+
   /** Whether a lookup has failed because a page is lost. Needs no lock. */
   public boolean hasMetLostPage() {
     return metLostPage;

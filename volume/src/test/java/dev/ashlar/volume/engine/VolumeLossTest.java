@@ -173,6 +173,18 @@ final class VolumeLossTest {
   }
 
   @Test
+  void losingTheEndOfAnImportDoesNotLeaveTheLargestSize() throws Exception {
+    Volume volume = Volume.create(log, Volume.MAX_BYTES, config);
+    write(volume, 9);
+    volume.flush();
+    volume.resize(SIZE);
+    loseBatch(Footer.readLast(log));
+    assertEquals(10 * BLOCK_BYTES, Volume.openWithFallback(log, config, false).size());
+    var _ = salvage(true);
+    assertEquals(10 * BLOCK_BYTES, Volume.open(log, config).size());
+  }
+
+  @Test
   void serversThatAreMerelyAwayCauseNoFallback() throws Exception {
     var _ = fullVolume();
     log.hook =
