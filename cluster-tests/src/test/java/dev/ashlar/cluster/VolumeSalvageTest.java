@@ -32,7 +32,6 @@ class VolumeSalvageTest {
       rig.volume("import ./image striped --policy rs-3-1");
       rig.volume("import ./image disk");
       assertTrue(rig.volume("salvage disk").contains("lost nothing"));
-      fs.setPolicy(fs.resolve("/.volumes/striped").attr().inode(), "mirror-2");
       fs.setPolicy(fs.resolve("/.volumes/disk").attr().inode(), "mirror-2");
       rig.volume("resize disk 9m");
       rig.volume("snapshot disk@old");
@@ -61,6 +60,7 @@ class VolumeSalvageTest {
           """);
       gateway.awaitOutput("Volume disk is damaged");
 
+      fs.setPolicy(fs.resolve("/.volumes/striped").attr().inode(), "mirror-2");
       assertTrue(rig.volume("salvage disk").contains("writable again"));
       assertTrue(rig.volume("salvage striped").contains("writable again"));
       rig.volume("rm disk@old");
@@ -77,8 +77,14 @@ class VolumeSalvageTest {
   private static void failDisksOfLastChunk(LocalCluster cluster, AshlarFileSystem fs, Attr log)
       throws IOException {
     var end = new ExtentRequest.GetExtents(log.inode(), log.version(), log.size() - 1, 1, 1, 0);
-    for (BlockPlace block : fs.extents(end).chunks().getFirst().place().blocks()) {
-      cluster.run("disk", "fail", "%016x".formatted(block.disk()), "--force").mustSucceed();
+    List<Long> disks =
+        fs.extents(end).chunks().getFirst().place().blocks().stream().map(BlockPlace::disk).toList();
+    // Killed first, or the first disk would be rebuilt from the second.
+    fs.status().disks().stream()
+        .filter(disk -> disks.contains(disk.id()))
+        .forEach(disk -> cluster.kill(disk.server()));
+    for (long disk : disks) {
+      cluster.run("disk", "fail", "%016x".formatted(disk), "--force").mustSucceed();
     }
   }
 }

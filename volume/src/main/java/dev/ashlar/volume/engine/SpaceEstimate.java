@@ -17,7 +17,7 @@ final class SpaceEstimate {
   private static final int WRITE_LAG = 2;
 
   /** This many pass at most until a punched segment is free space. */
-  private static final int DELETION_LAG = 5;
+  private static final int DELETION_LAG = 20;
 
   private record Totals(long stored, long punched) {}
 
