@@ -1,5 +1,7 @@
 package dev.ashlar.volume;
 
+import java.util.Set;
+import java.util.HashSet;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -29,6 +31,7 @@ final class KnownLosses {
   private final Attr file;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Long, RangeSet> windows = new HashMap<>();
+  private final Set<Long> failedChunks = new HashSet<>();
   private long loadedNs;
 
   KnownLosses(AshlarFileSystem fs, World world, Attr file) {
@@ -52,11 +55,30 @@ final class KnownLosses {
     }
   }
 
-  /** Forgets what was loaded, because a failed read may have told the masters more. */
-  void invalidate() {
+  /** Notes that a read has failed with DATA_LOST, which may also have told the masters more. */
+  void noteFailure(long from, long to) throws AshlarException {
     lock.lock();
-    windows.clear();
-    lock.unlock();
+    try {
+      LogExtents.forEach(fs, file, from, to, (_, chunk) -> failedChunks.add(chunk.place().chunk()));
+      windows.clear();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Readers are also sent to disks that only might have a missing block. Once that has proved
+   * futile, the masters' own record decides.
+   */
+  private ExtentReply.Chunk withoutGuesses(ExtentReply.Chunk chunk) {
+    try {
+      ChunkPlace place = chunk.place();
+      return failedChunks.contains(place.chunk())
+          ? fs.inspectChunk(place.group(), place.chunk())
+          : chunk;
+    } catch (AshlarException e) {
+      return chunk; // reads then find out the slow way
+    }
   }
 
   private RangeSet load(long index) throws AshlarException {
@@ -66,7 +88,7 @@ final class KnownLosses {
         file,
         index * WINDOW_BYTES,
         (index + 1) * WINDOW_BYTES,
-        (extent, chunk) -> addLostCells(extent, chunk, found));
+        (extent, chunk) -> addLostCells(extent, withoutGuesses(chunk), found));
     windows.put(index, found);
     return found;
   }

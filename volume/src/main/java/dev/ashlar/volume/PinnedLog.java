@@ -44,7 +44,8 @@ final class PinnedLog implements LogSource, AutoCloseable {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    if (damaged && losses.overlap(offset, offset + target.remaining())) {
+    long end = offset + target.remaining();
+    if (damaged && losses.overlap(offset, end)) {
       throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
     }
     try {
@@ -52,7 +53,7 @@ final class PinnedLog implements LogSource, AutoCloseable {
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.DATA_LOST) {
         damaged = true;
-        losses.invalidate();
+        losses.noteFailure(offset, end);
       }
       throw e;
     }
