@@ -26,7 +26,8 @@ class VolumeSalvageTest {
   void aLossCostsOnlyWhatWasLost(@TempDir Path dir) throws IOException {
     VolumeRig.requireClients();
     try (LocalCluster cluster = LocalCluster.start(1, 4, "mirror-3");
-        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(List.of(cluster.address())));
+        AshlarFileSystem fs =
+            AshlarFileSystem.connect(ClientConfig.of(List.of(cluster.address())));
         VolumeRig rig = new VolumeRig(cluster, dir)) {
       rig.sh("head -c 8M /dev/urandom > image");
       rig.volume("import ./image striped --policy rs-3-1");
@@ -78,7 +79,9 @@ class VolumeSalvageTest {
       throws IOException {
     var end = new ExtentRequest.GetExtents(log.inode(), log.version(), log.size() - 1, 1, 1, 0);
     List<Long> disks =
-        fs.extents(end).chunks().getFirst().place().blocks().stream().map(BlockPlace::disk).toList();
+        fs.extents(end).chunks().getFirst().place().blocks().stream()
+            .map(BlockPlace::disk)
+            .toList();
     // Killed first, or the first disk would be rebuilt from the second.
     fs.status().disks().stream()
         .filter(disk -> disks.contains(disk.id()))

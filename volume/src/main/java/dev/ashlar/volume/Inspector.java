@@ -2,13 +2,13 @@ package dev.ashlar.volume;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
-import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.DamagedLog;
 import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.RangeSet;
@@ -55,7 +55,9 @@ record Inspector(Catalog catalog) {
       throws AshlarException {
     return new VolumeInfo(
         name.toString(),
-        footer != null && (damage == null || footer.volumeBytes() < Volume.MAX_BYTES) ? footer.volumeBytes() : 0,
+        footer != null && (damage == null || footer.volumeBytes() < Volume.MAX_BYTES)
+            ? footer.volumeBytes()
+            : 0,
         footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
         footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
         file.policy(),

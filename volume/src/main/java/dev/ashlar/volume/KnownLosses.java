@@ -1,7 +1,5 @@
 package dev.ashlar.volume;
 
-import java.util.Set;
-import java.util.HashSet;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -12,7 +10,9 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.IntStream;
 
