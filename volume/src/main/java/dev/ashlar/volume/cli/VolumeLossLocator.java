@@ -27,7 +27,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
               ? damage.describe()
               : report.lost().isEmpty() ? "Only obsolete data is lost" : "");
     } catch (AshlarException e) {
-      return new VolumeLoss(name, List.of(), e.getMessage());
+      return new VolumeLoss(name, List.of(), String.valueOf(e.getMessage()));
     }
   }
 }

@@ -180,7 +180,7 @@ public final class SegmentTable {
         }
       }
     }
-    if (inScraps > SCRAP_DIVISOR * minGain) {
+    if (inScraps > (long) SCRAP_DIVISOR * minGain) {
       cleanable += inScraps;
       victim = lowestScrap < lowest ? scrap : victim;
     }
