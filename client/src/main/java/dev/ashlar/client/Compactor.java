@@ -32,6 +32,13 @@ public final class Compactor {
    * @return the number of files and chunks that were compacted
    */
   public int round(BooleanSupplier proceed) throws AshlarException {
-    return compaction.round(proceed);
+    return compaction.round(proceed, false);
+  }
+
+  /**
+   * Like {@link #round}, but only re-encodes data that got a narrower code while disks were absent.
+   */
+  public int restorePolicies(BooleanSupplier proceed) throws AshlarException {
+    return compaction.round(proceed, true);
   }
 }

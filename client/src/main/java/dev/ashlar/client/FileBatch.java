@@ -3,11 +3,14 @@ package dev.ashlar.client;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.write.Packer;
 import dev.ashlar.client.internal.write.StagedContent;
+import dev.ashlar.client.internal.write.StagedWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -79,7 +82,39 @@ public final class FileBatch {
           submit(pack.inode(), pack.epoch(), pack.seal().chunks());
       pack.published();
       return outcomes;
+    } catch (AshlarException e) {
+      if (NarrowPolicy.offeredBy(e).isEmpty()) {
+        throw e;
+      }
+      return commitEach();
     }
+  }
+
+  /** Single files can use a narrower policy at any feature level that has extents. */
+  private List<MasterReply.PackedOutcome> commitEach() {
+    byte[] bytes = content.toByteArray();
+    List<MasterReply.PackedOutcome> outcomes = new ArrayList<>();
+    for (Command.PackedFile file : files) {
+      ErrorReply last = outcomes.isEmpty() ? null : outcomes.getLast().refusal();
+      if (last != null
+          && (last.code() == ErrorCode.UNAVAILABLE || last.code() == ErrorCode.TIMEOUT)) {
+        outcomes.add(outcomes.getLast()); // each further file would wait as long
+        continue;
+      }
+      StageOptions options = StageOptions.DEFAULT.withMode(mode).withReplace(false);
+      try (StagedWriter writer =
+          StagedWriter.start(services, parent, file.link().name(), options)) {
+        var _ = writer.write(ByteBuffer.wrap(bytes, (int) file.offset(), (int) file.length()));
+        outcomes.add(new MasterReply.PackedOutcome(writer.commit(), null));
+      } catch (AshlarException e) {
+        outcomes.add(
+            new MasterReply.PackedOutcome(
+                null, new ErrorReply(e.code(), String.valueOf(e.getMessage()))));
+      }
+    }
+    files.clear();
+    content.reset();
+    return outcomes;
   }
 
   private List<MasterReply.PackedOutcome> submit(

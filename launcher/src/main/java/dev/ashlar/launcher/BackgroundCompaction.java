@@ -20,22 +20,66 @@ final class BackgroundCompaction implements LeaderTask.Rounds {
 
   private static final int MAX_SKIPPED_ROUNDS = 60;
 
+  private static final Duration NARROW_POLL = Duration.ofSeconds(3);
+
   private final Compactor compactor;
+  private final Compactor restorer;
   private final BooleanSupplier proceed;
+  private final BooleanSupplier hasNarrowData;
   private final Duration every;
+  private long nextRoundNs;
+  private long nextRestoreNs;
 
   /**
    * @param every the pause between rounds
    */
-  BackgroundCompaction(AshlarFileSystem files, BooleanSupplier proceed, Duration every) {
+  BackgroundCompaction(
+      AshlarFileSystem files,
+      BooleanSupplier proceed,
+      BooleanSupplier hasNarrowData,
+      Duration every) {
     this.proceed = proceed;
+    this.hasNarrowData = hasNarrowData;
     this.every = every;
     compactor = new Compactor(files, every.multipliedBy(SETTLED_AFTER));
+    restorer = new Compactor(files, every);
+    nextRestoreNs = System.nanoTime();
+    nextRoundNs = nextRestoreNs + every.minus(poll(every)).toNanos();
+  }
+
+  static Duration poll(Duration every) {
+    return every.compareTo(NARROW_POLL) < 0 ? every : NARROW_POLL;
   }
 
   @Override
   public Duration run() {
-    return every.multipliedBy(1 + round());
+    if (restoreFirst() && System.nanoTime() - nextRoundNs >= 0) {
+      long skipped = round();
+      nextRoundNs = System.nanoTime() + every.multipliedBy(1 + skipped).toNanos();
+    }
+    return poll(every);
+  }
+
+  /** Runs before each step of a round, so narrow data never waits for ordinary compaction. */
+  private boolean restoreFirst() {
+    long start = System.nanoTime();
+    if (start - nextRestoreNs >= 0 && hasNarrowData.getAsBoolean()) {
+      try {
+        for (int files = restorer.restorePolicies(proceed);
+            files > 0;
+            files = restorer.restorePolicies(proceed)) {
+          LOG.info("Re-encoded the narrow data of {} files", files);
+          start = System.nanoTime();
+        }
+      } catch (AshlarException e) {
+        LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
+      }
+      // An attempt that fails may have searched for long.
+      long end = System.nanoTime();
+      nextRestoreNs =
+          end + Math.clamp(end - start, NARROW_POLL.toNanos() / 2, Duration.ofMinutes(1).toNanos());
+    }
+    return proceed.getAsBoolean();
   }
 
   /** Keeps an idle cluster from searching a long list of candidates again and again. */
@@ -47,7 +91,7 @@ final class BackgroundCompaction implements LeaderTask.Rounds {
   private long round() {
     long start = System.nanoTime();
     try {
-      int compacted = compactor.round(proceed);
+      int compacted = compactor.round(this::restoreFirst);
       if (compacted > 0) {
         LOG.info("Compacted {} files and chunks", compacted);
       }

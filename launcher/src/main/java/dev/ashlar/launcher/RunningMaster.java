@@ -24,8 +24,9 @@ record RunningMaster(
               server,
               config,
               "compactor",
-              repackEvery,
-              (files, proceed) -> new BackgroundCompaction(files, proceed, repackEvery)),
+              BackgroundCompaction.poll(repackEvery),
+              (files, proceed) ->
+                  new BackgroundCompaction(files, proceed, server::hasNarrowData, repackEvery)),
           new LeaderTask(
               server,
               config,

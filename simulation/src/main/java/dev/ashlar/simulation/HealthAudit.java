@@ -1,12 +1,22 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileReader;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.simulation.BlockCensus.Chunk;
 import dev.ashlar.simulation.BlockCensus.Disk;
 import dev.ashlar.simulation.BlockCensus.Unit;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -36,6 +46,8 @@ final class HealthAudit {
           "DISK_CLONED",
           "DISK_UNAVAILABLE",
           "DATA_DEGRADED",
+          "DATA_NARROW",
+          "WRITES_NARROW",
           "REBUILD_STALLED");
 
   private final Cluster cluster;
@@ -152,7 +164,9 @@ final class HealthAudit {
             "A loss that was called harmless is not: %s need %s".formatted(unreadable, lostNames));
       }
     }
-    checkDegraded(victims, closePorts ? "SERVER_UNREACHABLE" : "SERVER_DOWN");
+    String code = closePorts ? "SERVER_UNREACHABLE" : "SERVER_DOWN";
+    checkDegraded(victims, code);
+    requireWritable(victims, code);
     cluster.calm();
     victims.forEach(Machine::start);
     scheduler.runUntil(scheduler.nowNs() + 5 * S);
@@ -173,6 +187,55 @@ final class HealthAudit {
     if (!census.unreadable(_ -> false).isEmpty()
         && report.verdict() != HealthReason.Severity.ERROR) {
       throw new Violation("Data is unreadable, but health is not ERROR: " + report);
+    }
+  }
+
+  /** With a quorum and two reachable disks, a put completes and health accounts for its chunk. */
+  private void requireWritable(List<ServerMachine> victims, String expectedCode) {
+    List<ServerMachine> survivors =
+        cluster.servers().stream().filter(server -> !victims.contains(server)).toList();
+    int disks = new BlockCensus(survivors, Set.of()).disks().size();
+    if (disks < 2) {
+      return;
+    }
+    Policy policy = policies.get(random.nextInt(policies.size()));
+    byte[] content = Content.of(0, 1 + random.nextInt(300_000));
+    Attr file = auditor.ask((fs, _) -> put(fs, policy, content), 120 * S);
+    if (file == null) {
+      throw new Violation(
+          "A put under " + policy + " fails although " + disks + " disks are reachable");
+    }
+    for (ExtentReply.Chunk chunk :
+        require((fs, _) ->
+                fs.extents(
+                    new ExtentRequest.GetExtents(
+                        file.inode(), ExtentCommand.LATEST, 0, content.length, 100, 0)))
+            .chunks()) {
+      Policy used = Policy.parse(chunk.policy());
+      if (!used.equals(policy) && used.m() != Math.min(policy.m(), disks - 1)) {
+        throw new Violation(used + " stands in for " + policy + " on " + disks + " disks");
+      }
+    }
+    checkDegraded(victims, expectedCode);
+    require((fs, _) -> {
+      try (FileReader reader = fs.reader(file.inode())) {
+        ByteBuffer read = ByteBuffer.allocate(content.length);
+        var _ = reader.read(0, read);
+        if (!Arrays.equals(content, read.array())) {
+          throw new Violation("A file that was written while hosts were down reads differently");
+        }
+      }
+      fs.unlink(Attr.ROOT, "drill");
+      return true;
+    });
+  }
+
+  private static Attr put(AshlarFileSystem fs, Policy policy, byte[] content)
+      throws AshlarException {
+    try (FileWriter writer =
+        fs.stage(Attr.ROOT, "drill", StageOptions.DEFAULT.withPolicy(policy.toString()))) {
+      var _ = writer.write(ByteBuffer.wrap(content));
+      return writer.commit();
     }
   }
 

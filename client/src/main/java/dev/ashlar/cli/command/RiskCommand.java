@@ -107,6 +107,9 @@ public final class RiskCommand implements CliCommand {
         in.terminal().out().println(Json.pretty(result));
       } else {
         print(result, in.terminal().out());
+        connection.fs().health().reasons().stream()
+            .filter(reason -> reason.code().equals("DATA_NARROW"))
+            .forEach(reason -> in.terminal().out().println(reason.message()));
       }
       return result.safe() ? ExitCode.GOOD : ExitCode.FAILED;
     }

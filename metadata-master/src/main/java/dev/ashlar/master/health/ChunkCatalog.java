@@ -1,5 +1,7 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
@@ -34,6 +36,13 @@ final class ChunkCatalog {
         .filter(inode -> inode >= firstInode)
         .sorted()
         .limit(limit)
+        .toList();
+  }
+
+  /** Returns the open journals of existing files. Each holds acknowledged writes. */
+  List<JournalRow> journals() {
+    return Journals.open(tables).stream()
+        .filter(journal -> tables.inode(journal.inode()) != null)
         .toList();
   }
 

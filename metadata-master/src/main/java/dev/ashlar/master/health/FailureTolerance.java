@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -60,6 +61,12 @@ public final class FailureTolerance {
     } else {
       addStoredData(new ChunkCatalog(txn), scanBudget);
     }
+    for (JournalRow journal : new ChunkCatalog(txn).journals()) {
+      Policy mirror = Policies.of("mirror-" + journal.disks().length);
+      add(
+          BlockCopies.complete(mirror),
+          Arrays.stream(journal.disks()).filter(readable).boxed().toList());
+    }
   }
 
   /** An empty cluster is judged by the groups that its first files would use. */
@@ -89,7 +96,10 @@ public final class FailureTolerance {
   }
 
   private void add(GroupRow group, BlockCopies copies) {
-    List<Long> sources = copies.sources(group, readable);
+    add(copies, copies.sources(group, readable));
+  }
+
+  private void add(BlockCopies copies, List<Long> sources) {
     disks.add(copies, sources);
     hosts.add(copies, sources);
     domains.add(copies, sources);

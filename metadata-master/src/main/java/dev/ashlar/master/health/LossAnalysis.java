@@ -3,6 +3,7 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -11,6 +12,7 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.RiskPage.Cursor;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -24,6 +26,7 @@ import java.util.function.LongPredicate;
  */
 public final class LossAnalysis {
   private static final int EXAMPLE_FILES = 10;
+  private static final long JOURNALS = Long.MAX_VALUE;
 
   private final ChunkCatalog catalog;
   private final Topology topology;
@@ -82,7 +85,20 @@ public final class LossAnalysis {
         }
       }
     }
+    for (JournalRow journal : catalog.journals()) {
+      if (survives(journal, recoverable)
+          && !survives(journal, (survives(journal, readable) ? readable : recoverable).and(kept))) {
+        chunks++;
+        if (files.size() < EXAMPLE_FILES) {
+          files.add(catalog.path(journal.inode()));
+        }
+      }
+    }
     return new Impact(chunks, List.copyOf(files));
+  }
+
+  private static boolean survives(JournalRow journal, LongPredicate usable) {
+    return Arrays.stream(journal.disks()).anyMatch(usable);
   }
 
   /**
@@ -119,6 +135,17 @@ public final class LossAnalysis {
           }
           files.add(new RiskPage.File(catalog.path(inode), already));
         }
+        affected++;
+      }
+    }
+    // Journals come last, as if they were chunks of one more group.
+    for (JournalRow journal : catalog.journals()) {
+      if ((from.group() != JOURNALS || journal.id() >= from.chunk())
+          && !survives(journal, readable.and(kept))) {
+        if (filesLeft-- == 0) {
+          return new RiskPage(List.copyOf(files), affected, new Cursor(JOURNALS, journal.id(), 0));
+        }
+        files.add(new RiskPage.File(catalog.path(journal.inode()), !survives(journal, readable)));
         affected++;
       }
     }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.state.content.SpaceReserve;
 import dev.ashlar.master.state.table.Policies;
@@ -59,7 +60,14 @@ public final class StatusChecks {
             .filter(disk -> disk.state().equals("up") && !isFull(disk) && !lost.contains(disk.id()))
             .map(Disk::id)
             .collect(Collectors.toSet());
-    return canWrite(status, usable::contains);
+    long inService =
+        status.disks().stream()
+            .filter(
+                disk -> List.of("up", "full").contains(disk.state()) && !lost.contains(disk.id()))
+            .count();
+    return canWrite(status, usable::contains)
+        || Narrowing.isPossible(
+            Policies.of(status.policy()), status.disks().size(), inService, usable.size());
   }
 
   private void checkData() {
@@ -107,7 +115,14 @@ public final class StatusChecks {
       return;
     }
     LongPredicate inService = disk -> view.disk(disk).health().readable();
-    if (canWrite(status, inService)) {
+    long writable = count(status, disk -> view.disk(disk).writable());
+    if (Narrowing.isPossible(policy, status.disks().size(), count(status, inService), writable)) {
+      warn(
+          "WRITES_NARROW",
+          "Policy %s needs %s, but the cluster has %s in service. New data gets a narrower code; clients of 0.3.0 and clusters at feature level 1 cannot write"
+              .formatted(policy, Plural.of(policy.width(), "disk"), count(status, inService)),
+          "Start the missing servers or add disks");
+    } else if (canWrite(status, inService)) {
       error(
           "CLUSTER_FULL",
           "Writes fail: too few disks have free space for policy " + policy,

@@ -26,11 +26,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Chooses the disks of journals, and of the mirrored chunks that they are folded into. */
-record JournalPlacement(Metadata metadata, ClusterView view, GroupChooser chooser) {
+record JournalPlacement(
+    Metadata metadata,
+    ClusterView view,
+    GroupChooser chooser,
+    Function<Policy, Optional<Policy>> narrower) {
 
   /**
    * Picks m+1 disks of one placement group, so any failure that loses the journal would lose a
@@ -43,16 +48,17 @@ record JournalPlacement(Metadata metadata, ClusterView view, GroupChooser choose
           ErrorCode.INVALID, "inode " + m.inode() + ": only a file can have a journal");
     }
     Policy policy = Policy.parse(file.policy());
-    long id = choose(policy, false);
+    Policy code = narrower.apply(policy).orElse(policy);
+    long id = choose(code, false);
     GroupRow group = Objects.requireNonNull(metadata.read(txn -> new Tables(txn).group(id)));
     Topology topology = metadata.topology();
     ClusterView ordinary = SpaceReserve.excludedFrom(view);
     Predicate<Long> usable =
         disk -> ordinary.disk(disk).writable() && !topology.lifecycle().draining(disk);
     List<Long> members =
-        IntStream.range(0, policy.width()).mapToObj(group::target).filter(usable).toList();
+        IntStream.range(0, code.width()).mapToObj(group::target).filter(usable).toList();
     int needed = policy.m() + 2; // after m losses, a fold still finds two disks
-    if (members.size() < policy.minimumBlocks()
+    if (members.size() < code.minimumBlocks()
         || members.size() <= policy.m()
         || topology.disks().keySet().stream().filter(usable).limit(needed).count() < needed) {
       throw new AshlarException(

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.HealthReason;
@@ -95,6 +96,7 @@ public final class JournalService {
       Metadata metadata,
       DiskCalls calls,
       GroupChooser chooser,
+      Function<Policy, Optional<Policy>> narrower,
       BooleanSupplier readOnly,
       LongConsumer compareDisk,
       Duration suspectAfter) {
@@ -104,7 +106,7 @@ public final class JournalService {
     this.readOnly = readOnly;
     this.compareDisk = compareDisk;
     world = calls.world();
-    placement = new JournalPlacement(metadata, calls.view(), chooser);
+    placement = new JournalPlacement(metadata, calls.view(), chooser, narrower);
     folder = new JournalFolder(metadata, calls, placement);
     pool = world.pool("master-journal", FOLD_THREADS, MAX_JOURNALS);
   }

@@ -8,6 +8,7 @@ import dev.ashlar.master.journal.JournalGate;
 import dev.ashlar.master.journal.JournalService;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
+import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator.Member;
@@ -19,9 +20,12 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.content.SpaceReserve;
 import dev.ashlar.master.state.extent.Relocation;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
@@ -38,6 +42,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -142,6 +147,7 @@ public final class Leader {
             metadata,
             new DiskCalls(world, toServers, liveness, this::tokens),
             this::groups,
+            policy -> narrower(policy, false),
             rollback::held,
             liveness::compareSoon,
             timing.suspectAfter());
@@ -155,6 +161,7 @@ public final class Leader {
     lifecycle = new LifecycleService(metadata, liveness, healing, admission);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
+    health.register(Narrowing::healthReasons);
     deleting =
         new Deleting(
             metadata, liveness, board, leases::pinned, timing.leaseTimeout().toNanos(), clock);
@@ -330,12 +337,34 @@ public final class Leader {
    * leader that was deposed and does not know would refuse by what is past: it refuses only what it
    * still would after a barrier.
    */
-  public Command fill(Command command) throws AshlarException {
+  public Command fill(Command command, boolean mayNarrow) throws AshlarException {
     try {
       return chosen(command);
     } catch (AshlarException e) {
       metadata.barrier();
+    }
+    try {
       return chosen(command);
+    } catch (AshlarException e) {
+      throw mayNarrow ? narrowerFor(command).map(NarrowPolicy::refusal).orElse(e) : e;
+    }
+  }
+
+  private Optional<Policy> narrowerFor(Command command) throws AshlarException {
+    if (command instanceof ExtentCommand.AllocateChunks a) {
+      return narrower(Policies.of(a.allocation().policy()), a.allocation().useReserve());
+    }
+    Policy policy = metadata.read(txn -> new Queries(txn).placementPolicy(command));
+    return policy == null ? Optional.empty() : narrower(policy, false);
+  }
+
+  /** A new leader must not take the servers that it has not heard yet for absent. */
+  private Optional<Policy> narrower(Policy policy, boolean useReserve) {
+    if (metadata.level() < FeatureLevel.EXTENTS || !liveness.knowsAllServers()) {
+      return Optional.empty();
+    }
+    synchronized (placing) {
+      return Narrowing.choose(placement(false, useReserve), policy);
     }
   }
 

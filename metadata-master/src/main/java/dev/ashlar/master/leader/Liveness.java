@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * ns). Thread-safe.
  */
 final class Liveness implements ClusterView {
+  private static final long MAINTENANCE_SILENCE_NS = 2_000_000_000L;
+
   private final long suspectNs;
   private final long downNs;
   private final long reportNs;
@@ -443,10 +445,24 @@ final class Liveness implements ClusterView {
     if (Math.max(silent, now - unreachableSince.orElse(now)) >= downNs) {
       return Health.DOWN;
     }
-    if (silent >= suspectNs || unreachableSince.isPresent()) {
+    if (silent >= absentAfterNs(server) || unreachableSince.isPresent()) {
       return Health.SUSPECT;
     }
     return known.report.state() == DiskState.FULL ? Health.FULL : Health.UP;
+  }
+
+  /** A server in maintenance is expected to stop, so a short silence suffices. */
+  private long absentAfterNs(String server) {
+    return topology.lifecycle().inMaintenance(server)
+        ? Math.min(suspectNs, MAINTENANCE_SILENCE_NS)
+        : suspectNs;
+  }
+
+  /** Whether each server has been heard in this term, or has had the time to be. */
+  synchronized boolean knowsAllServers() {
+    long now = clock.getAsLong();
+    return topology.servers().keySet().stream()
+        .allMatch(name -> servers.containsKey(name) || silentNs(name, now) >= absentAfterNs(name));
   }
 
   /** Takes the probe results of an accepted heartbeat and returns that server's next probes. */

@@ -333,7 +333,10 @@ public final class LifecycleActions {
             + policy
             + " need "
             + policy.minimumBlocks()
-            + " disks and will fail while only "
+            + (remaining < 2
+                ? " disks and will fail"
+                : " disks and will use a narrower code (clients of 0.3.0 will fail)")
+            + " while only "
             + remaining
             + " are available";
   }

@@ -25,11 +25,13 @@ import java.util.stream.Collectors;
  */
 final class Capacity {
   private final Topology topology;
+  private final ClusterView view;
   private final Map<Long, DiskView> inService = new LinkedHashMap<>();
   private final Map<Long, List<DiskView>> fileSystems;
 
   Capacity(Topology topology, ClusterView view) {
     this.topology = topology;
+    this.view = view;
     for (long id : topology.disks().keySet()) {
       DiskView disk = view.disk(id);
       if (disk.health().readable()) {
@@ -65,7 +67,7 @@ final class Capacity {
             byFileSystem(targets).values(),
             disks -> Math.min(sharedFree(disks), sum(disks, DiskView::freeBytes)));
     long used = sum(topology.counts().values(), GroupCounts::bytes);
-    long free = cluster.policy().isEmpty() ? 0 : usableFree(Policies.of(cluster.policy()), targets);
+    long free = cluster.policy().isEmpty() ? 0 : usableFree(currentPolicy(), targets);
     return new MasterReply.Space(
         rawUsed + rawFree,
         rawFree,
@@ -73,6 +75,15 @@ final class Capacity {
         free,
         cluster.files() + cluster.directories(),
         cluster.policy());
+  }
+
+  /** The code that new files of the default policy get now. */
+  private Policy currentPolicy() {
+    Policy policy = Policies.of(topology.cluster().policy());
+    return inService.size() >= policy.width()
+        ? policy
+        : Narrowing.choose(new Placement(topology, SpaceReserve.excludedFrom(view)), policy)
+            .orElse(policy);
   }
 
   /**

@@ -311,8 +311,11 @@ public final class Placement {
 
   /** Whether no group of the policy can be written although enough disks can. */
   public boolean writesBlocked(Policy policy) {
-    return choices.computeIfAbsent(policy.toString(), _ -> writableGroups(policy)).isEmpty()
-        && loads().eligible().size() >= policy.minimumBlocks();
+    return !isWritable(policy) && loads().eligible().size() >= policy.minimumBlocks();
+  }
+
+  boolean isWritable(Policy policy) {
+    return !choices.computeIfAbsent(policy.toString(), _ -> writableGroups(policy)).isEmpty();
   }
 
   /**

@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.Metadata;
+import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -224,6 +225,12 @@ public final class MasterServer implements AutoCloseable {
     Optional.ofNullable(node)
         .map(n -> n.leadership().leader())
         .ifPresent(leader -> leader.health().reportVolumes(totals));
+  }
+
+  /** Whether this master leads, and data waits to get the code of its policy back. */
+  public boolean hasNarrowData() {
+    Node n = node;
+    return n != null && leads() && Narrowing.chunks(n.metadata().topology()) > 0;
   }
 
   /** Whether this master leads and serves. */

@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Codes;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -15,11 +16,13 @@ import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -53,6 +56,10 @@ public final class Compaction {
   /** Where to continue in files that took more than one round. */
   private final SequencedMap<Long, Long> cursors = new LinkedHashMap<>();
 
+  /** The policies that lacked disks in this round. */
+  private final Set<String> unwritable = new HashSet<>();
+
+  private boolean narrowOnly;
   private int compacted;
   private @Nullable AshlarException failure;
 
@@ -62,26 +69,34 @@ public final class Compaction {
     this.packs = new LevelOnePacks(services);
   }
 
-  public int round(BooleanSupplier proceed) throws AshlarException {
+  /** Visits all candidates, or only the data that has a narrow policy. */
+  public int round(BooleanSupplier proceed, boolean narrowOnly) throws AshlarException {
     compacted = 0;
     failure = null;
+    unwritable.clear();
+    this.narrowOnly = narrowOnly;
     boolean extents = services.level().hasExtents();
     if (extents) {
       compactFiles(proceed);
     }
-    compactChunks(extents, proceed);
+    if (!narrowOnly) {
+      compactChunks(extents, proceed);
+    }
     if (failure != null) {
       throw failure;
     }
     return compacted;
   }
 
-  private void attempt(BooleanSupplier proceed, Step step) {
+  private void attempt(BooleanSupplier proceed, String policy, Step step) {
     try {
-      if (proceed.getAsBoolean()) {
+      if (!unwritable.contains(policy) && proceed.getAsBoolean()) {
         step.run();
       }
     } catch (AshlarException e) {
+      if (e.code() == ErrorCode.UNAVAILABLE || NarrowPolicy.offeredBy(e).isPresent()) {
+        unwritable.add(policy);
+      }
       if (e.code() != ErrorCode.NOT_FOUND) { // a deleted file needs no compaction
         failure = e;
       }
@@ -101,16 +116,17 @@ public final class Compaction {
       for (ExtentReply.FileUsage file : page.files()) {
         Attr attr = file.attr();
         if (file.usage().foreignBytes() == 0
-            && Objects.equals(mergedVersions.get(attr.inode()), attr.version())) {
+            && (narrowOnly || Objects.equals(mergedVersions.get(attr.inode()), attr.version()))) {
           continue;
         }
         if (attr.size() <= services.config().packBytes()) {
           smallByPolicy.computeIfAbsent(attr.policy(), _ -> new ArrayList<>()).add(attr);
         } else {
-          attempt(proceed, () -> rewrite(List.of(attr), proceed));
+          attempt(proceed, attr.policy(), () -> rewrite(List.of(attr), proceed));
         }
       }
-      smallByPolicy.values().forEach(files -> attempt(proceed, () -> rewrite(files, proceed)));
+      smallByPolicy.forEach(
+          (policy, files) -> attempt(proceed, policy, () -> rewrite(files, proceed)));
       after = page.next();
     } while (after != 0 && proceed.getAsBoolean());
   }
@@ -130,7 +146,9 @@ public final class Compaction {
       }
     }
     relocator.finish();
-    finished.forEach(file -> remember(mergedVersions, file.inode(), file.version()));
+    if (!narrowOnly) {
+      finished.forEach(file -> remember(mergedVersions, file.inode(), file.version()));
+    }
     compacted += relocator.movedBytes() > 0 ? files.size() : 0;
   }
 
@@ -147,7 +165,9 @@ public final class Compaction {
             file.inode(),
             policy,
             from,
-            foreign.or(extent -> extent.length() < large));
+            narrowOnly
+                ? foreign.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()))
+                : foreign.or(extent -> extent.length() < large));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
         remember(cursors, file.inode(), run.getFirst().offset());
@@ -180,6 +200,7 @@ public final class Compaction {
       for (List<ChunkCandidate> batch : plan.next(page)) {
         attempt(
             proceed,
+            batch.getFirst().policy(),
             () -> {
               if (extents) {
                 evacuate(batch);

@@ -13,9 +13,11 @@ import dev.ashlar.client.internal.write.ChunkUpload;
 import dev.ashlar.client.internal.write.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -134,7 +136,8 @@ final class Relocator {
             switch (e.code()) {
               case DATA_LOST, DATA_AWAY ->
                   e.equals(readFailure) && unreadable.size() < MAX_UNREADABLE;
-              case CONFLICT, LEASE_LOST -> ++attempts < MAX_ATTEMPTS;
+              case CONFLICT, LEASE_LOST ->
+                  NarrowPolicy.offeredBy(e).isEmpty() && ++attempts < MAX_ATTEMPTS;
               default -> false;
             };
         if (!retry) {
@@ -151,8 +154,10 @@ final class Relocator {
     try (Lease scratch = Lease.ofNewFile(services, 0, 0, policy.toString());
         ChunkAllocator allocator = new ChunkAllocator(services, scratch)) {
       allocator.useReserve(useReserve);
+      allocator.requireExactPolicy();
       ChunkUpload.Result target =
           ChunkUpload.run(services, NAME, allocator, policy, copy.length, copy::writeTo);
+      requireNoLoss(target.chunks().getFirst());
       Command relocate =
           new ExtentCommand.Relocate(
               scratch.inode(),
@@ -162,6 +167,18 @@ final class Relocator {
       movedBytes += services.masters().submit(relocate, ExtentReply.Relocated.class).bytes();
     }
     onCopied.accept(copy.length);
+  }
+
+  /** A narrow chunk has all its parity, so it is better than a wide one that lacks blocks. */
+  private void requireNoLoss(CommittedChunk copy) throws AshlarException {
+    int spare = Long.bitCount(copy.onMember() | copy.onReplacement()) - policy.k();
+    for (Extent source : batch) {
+      Policy old = source.chunk().policy();
+      if (NarrowPolicy.isNarrow(old) && spare < Math.min(old.m(), policy.m())) {
+        throw new AshlarException(
+            ErrorCode.UNAVAILABLE, "Too few disks are back to re-encode data as " + policy);
+      }
+    }
   }
 
   /** The referenced ranges of a chunk, or null if it no longer exists. */

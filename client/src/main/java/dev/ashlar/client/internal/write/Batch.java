@@ -6,7 +6,9 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -153,6 +155,18 @@ final class Batch implements PiecePool.Keepsake {
       piece.view(stripe * cell, length).get(copy, j * cell, length);
     }
     return copy;
+  }
+
+  /** The bytes of the file, in order. The views are valid until the batch is freed. */
+  List<ByteBuffer> data() {
+    int cell = policy.cellBytes();
+    List<ByteBuffer> views = new ArrayList<>();
+    for (int at = 0; at < bytes; at += cell) {
+      views.add(
+          piece(at / cell % policy.k())
+              .view(at / policy.stripeBytes() * cell, Math.min(cell, bytes - at)));
+    }
+    return views;
   }
 
   /** Memory of block {@code index}, of what was reserved. */

@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -14,6 +15,7 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,11 @@ public final class ChunkAllocator implements AutoCloseable {
   private static final int MAX_SPARES = 4;
   private static final int MAX_PER_COMMAND = 256;
 
+  /** Afterwards a writer tries its own policy again. */
+  private static final long NARROW_LIFETIME_NS = 3_000_000_000L;
+
+  private record Narrowed(Policy wanted, Policy used, long sinceNs) {}
+
   private record Spare(ChunkPlace place, ExtentCommand.Allocation request, long stagedNs) {}
 
   private final ClientServices services;
@@ -40,6 +47,8 @@ public final class ChunkAllocator implements AutoCloseable {
   private final Set<Integer> discarded = new LinkedHashSet<>();
   private int nextSlot;
   private boolean useReserve;
+  private boolean mayNarrow = true;
+  private @Nullable Narrowed narrowed;
   private boolean cleaning;
   private boolean closed;
 
@@ -51,6 +60,32 @@ public final class ChunkAllocator implements AutoCloseable {
   /** Sets whether later allocations may use the capacity reserved for freeing space. */
   public synchronized void useReserve(boolean allowed) {
     useReserve = allowed;
+  }
+
+  /** For writers whose purpose is the exact policy: they fail instead of using a narrower one. */
+  public synchronized void requireExactPolicy() {
+    mayNarrow = false;
+  }
+
+  /**
+   * The policy to write with: the wanted one, unless the leader has just offered a narrower one.
+   */
+  synchronized Policy effective(Policy wanted) {
+    boolean current =
+        narrowed != null && services.world().nanoTime() - narrowed.sinceNs < NARROW_LIFETIME_NS;
+    return current && narrowed != null && narrowed.wanted.equals(wanted) ? narrowed.used : wanted;
+  }
+
+  /** Accepts the narrower policy that a refusal offers, and returns it. */
+  synchronized Optional<Policy> narrow(Policy wanted, AshlarException refusal) {
+    Optional<Policy> offered = mayNarrow ? NarrowPolicy.offeredBy(refusal) : Optional.empty();
+    offered.ifPresent(used -> narrowed = new Narrowed(wanted, used, services.world().nanoTime()));
+    return offered;
+  }
+
+  /** Leaves the lower slots to chunks that another writer has staged under the same lease. */
+  synchronized void startAtSlot(int slot) {
+    nextSlot = slot;
   }
 
   /** A new chunk, whose index is its slot. The caller expects to need {@code expected} in all. */
@@ -91,7 +126,9 @@ public final class ChunkAllocator implements AutoCloseable {
   /** The spares to request with a commit of {@code used} chunks. */
   synchronized ExtentCommand.Allocation refill(Policy policy, int used) {
     int count = Math.min(used, MAX_SPARES) - spares.size();
-    return count > 0 ? request(policy, count, new long[0]) : ExtentCommand.Allocation.NONE;
+    return count > 0
+        ? request(effective(policy), count, new long[0])
+        : ExtentCommand.Allocation.NONE;
   }
 
   /** Uses new slots each time, so that a delayed request cannot replace a chunk that is in use. */

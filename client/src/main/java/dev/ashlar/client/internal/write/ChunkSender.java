@@ -15,6 +15,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,7 +34,7 @@ final class ChunkSender implements AutoCloseable {
   /** How often the owner looks for late servers while it waits. */
   private static final Duration TICK = Duration.ofMillis(20);
 
-  /** How often one chunk is moved because its servers fail. */
+  /** How often one chunk is moved before the master deadline starts to count. */
   private static final int MOST_RESTARTS = 6;
 
   /** How many other places are looked at for one without servers that failed moments ago. */
@@ -58,6 +59,8 @@ final class ChunkSender implements AutoCloseable {
   private final List<ChunkWrite> underWay = new ArrayList<>();
   private final TreeMap<Integer, CommittedChunk> sealed = new TreeMap<>();
   private final Set<Long> failedGroups = new LinkedHashSet<>();
+  private final Map<ChunkWrite, Long> firstFailureNs = new IdentityHashMap<>();
+  private final List<ChunkWrite> abandoned = new ArrayList<>();
   private @Nullable ChunkWrite lastSealed;
   private boolean restarting;
 
@@ -228,7 +231,7 @@ final class ChunkSender implements AutoCloseable {
     Lane lane = send.lane();
     ChunkWrite chunk = lane.chunk();
     try (RpcReply reply = answer.reply()) {
-      if (!chunk.owns(lane) || lane.failure() != null) {
+      if (!chunk.owns(lane) || lane.failure() != null || abandoned.contains(chunk)) {
         return; // an answer that was not waited for
       }
       AshlarException error = answer.error();
@@ -304,6 +307,7 @@ final class ChunkSender implements AutoCloseable {
         stuck = chunk;
       } else if (chunk.ended()) {
         all.remove();
+        firstFailureNs.remove(chunk);
         sealed.put(chunk.index(), chunk.committed());
         if (lastSealed == null || lastSealed.index() <= chunk.index()) {
           lastSealed = chunk;
@@ -344,17 +348,60 @@ final class ChunkSender implements AutoCloseable {
       // Bytes that too few disks wait for would be let go of: they stay here until there are
       // enough.
       do {
-        if (chunk.restarts() == MOST_RESTARTS) {
+        if (chunk.restarts() >= MOST_RESTARTS && (full != null || waitedLongEnough(chunk))) {
           throw full != null ? noRoom(chunk, full) : tired(chunk, troubles);
         }
         place(chunk);
       } while (chunk.hopeless());
+    } catch (Throwable e) {
+      chunk.retain(batches);
+      throw e;
+    }
+    try {
       copyKept(chunk, kept);
       addAgain(chunk, batches, complete);
     } catch (Throwable e) { // out of memory, too
       batches.forEach(Batch::free); // those that were not added again have no other owner
       throw e;
     }
+  }
+
+  /** The leader takes a while to notice a dead server, and only then offers other disks. */
+  private boolean waitedLongEnough(ChunkWrite chunk) {
+    return now() - firstFailureNs.computeIfAbsent(chunk, _ -> now())
+        > services.config().masterDeadline().toNanos();
+  }
+
+  /**
+   * Ends the sending after a failure, and returns the chunks that cannot be committed. Each of them
+   * either has all its batches in memory, or has ended and can be read back.
+   *
+   * @param failure thrown if the bytes of a chunk are lost
+   */
+  List<ChunkWrite> abandon(AshlarException failure) throws AshlarException {
+    restarting = true; // nothing is moved any more
+    for (ChunkWrite chunk : List.copyOf(underWay)) {
+      if (chunk.reclaim()) {
+        underWay.remove(chunk);
+        abandoned.add(chunk);
+      } else {
+        chunk.finish();
+      }
+    }
+    while (!underWay.isEmpty()) {
+      work();
+      for (ChunkWrite chunk : List.copyOf(underWay)) {
+        if (!chunk.decodable()) {
+          throw failure;
+        }
+        if (chunk.ended() && chunk.hopeless()) {
+          underWay.remove(chunk);
+          abandoned.add(chunk);
+          chunk.free();
+        }
+      }
+    }
+    return List.copyOf(abandoned);
   }
 
   private void addAgain(ChunkWrite chunk, List<Batch> batches, boolean complete)
@@ -379,7 +426,8 @@ final class ChunkSender implements AutoCloseable {
    */
   private void place(ChunkWrite chunk) throws AshlarException {
     if (chunk.restarts() > 0) {
-      Waits.sleep(services.world(), RESTART_PAUSE_MS << chunk.restarts());
+      Waits.sleep(
+          services.world(), RESTART_PAUSE_MS << Math.min(chunk.restarts(), MOST_RESTARTS - 1));
     }
     services.stats().restarted();
     chunk.restart(elsewhere(chunk));
@@ -487,6 +535,7 @@ final class ChunkSender implements AutoCloseable {
   public void close() {
     mailbox.close();
     underWay.forEach(ChunkWrite::free);
+    abandoned.forEach(ChunkWrite::free);
     underWay.clear();
   }
 }

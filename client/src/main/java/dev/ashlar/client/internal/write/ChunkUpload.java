@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.CommittedChunk;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /** Writes a byte stream of known length into newly staged chunks and makes them durable. */
@@ -50,7 +51,10 @@ public final class ChunkUpload implements ChunkPlaces {
     this.chunkCount = Math.toIntExact(Math.ceilDiv(length, policy.chunkBytes()));
   }
 
-  /** Uploads {@code length} bytes. A failure leaves nothing staged. */
+  /**
+   * Uploads {@code length} bytes, under a narrower policy while disks are absent. A failure leaves
+   * nothing staged.
+   */
   public static Result run(
       ClientServices services,
       String name,
@@ -59,17 +63,21 @@ public final class ChunkUpload implements ChunkPlaces {
       long length,
       Source source)
       throws AshlarException {
-    for (int attempt = 1; ; attempt++) {
-      ChunkUpload upload = new ChunkUpload(allocator, policy, length);
+    Policy code = allocator.effective(policy);
+    for (int attempt = 1; ; ) {
+      ChunkUpload upload = new ChunkUpload(allocator, code, length);
       try (ContentWriter writer =
-          new ContentWriter(name, services, policy, upload, 0, false, Committed.NOTHING)) {
+          new ContentWriter(name, services, code, upload, 0, false, Committed.NOTHING)) {
         writer.expect(length);
         source.writeTo(writer);
         writer.seal();
         return upload.result(writer.takeSealed().chunks());
       } catch (AshlarException e) {
         upload.places.forEach(place -> allocator.discard(place.index()));
-        if (e.code() != ErrorCode.CONFLICT || attempt == MAX_ATTEMPTS) {
+        Optional<Policy> narrower = allocator.narrow(policy, e);
+        if (narrower.isPresent()) {
+          code = narrower.get(); // each offer has fewer blocks, so this ends
+        } else if (e.code() != ErrorCode.CONFLICT || attempt++ == MAX_ATTEMPTS) {
           throw e;
         }
       }
@@ -132,7 +140,7 @@ public final class ChunkUpload implements ChunkPlaces {
     return new Result(chunks, extents);
   }
 
-  private static ChunkPlace forReader(ChunkPlace place, CommittedChunk chunk) {
+  static ChunkPlace forReader(ChunkPlace place, CommittedChunk chunk) {
     long durable = chunk.onMember() | chunk.onReplacement();
     List<BlockPlace> blocks =
         IntStream.range(0, place.blocks().size())

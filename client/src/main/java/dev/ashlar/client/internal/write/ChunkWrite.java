@@ -23,6 +23,8 @@ final class ChunkWrite {
   /** Nor before it took this many times as long as the median of its sisters. */
   private static final int PATIENCE_FACTOR = 4;
 
+  private static final int MAX_DOUBLINGS = 6;
+
   private final Policy policy;
   private final List<Lane> lanes = new ArrayList<>();
   private final List<Batch> batches = new ArrayList<>();
@@ -97,6 +99,17 @@ final class ChunkWrite {
       all &= batch.reclaim();
     }
     return all;
+  }
+
+  /** Owns these batches again after a restart that sent none of them. */
+  void retain(List<Batch> unsent) {
+    batches.clear();
+    batches.addAll(unsent);
+  }
+
+  /** Whether its blocks suffice to read it back, if perhaps not to commit it. */
+  boolean decodable() {
+    return counted() >= policy.k() && !rootsUnknown();
   }
 
   ChunkPlace place() {
@@ -249,7 +262,7 @@ final class ChunkWrite {
     if (!spare && (keep > 0 || !batches.stream().allMatch(Batch::inMemory))) {
       return null;
     }
-    long patienceNs = spare ? PATIENCE_NS : PATIENCE_NS << (1 + restarts);
+    long patienceNs = spare ? PATIENCE_NS : PATIENCE_NS << (1 + Math.min(restarts, MAX_DOUBLINGS));
     for (Lane lane : lanes) {
       if (lane.busy() && nowNs - lane.sentAtNs() > patienceNs && isLate(lane, nowNs)) {
         return lane;

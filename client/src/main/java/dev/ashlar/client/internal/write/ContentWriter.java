@@ -2,6 +2,8 @@ package dev.ashlar.client.internal.write;
 
 import dev.ashlar.client.internal.buffer.PiecePool;
 import dev.ashlar.client.internal.read.ContentStream;
+import dev.ashlar.client.internal.read.Extent;
+import dev.ashlar.client.internal.read.StoredChunk;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -14,6 +16,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.ScatteringByteChannel;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -211,6 +214,11 @@ public final class ContentWriter implements AutoCloseable {
     }
   }
 
+  /** The exception that ended a call half-way, if any. Later calls throw new ones. */
+  @Nullable Throwable failure() {
+    return broken;
+  }
+
   private void checkUsable() throws AshlarException {
     if (broken != null) {
       throw new AshlarException(
@@ -381,6 +389,78 @@ public final class ContentWriter implements AutoCloseable {
     add(current, filling, true);
     chunk = null;
     return partialStripe;
+  }
+
+  /** Receives bytes at an offset of the file. */
+  interface Sink {
+    void write(long offset, ByteBuffer bytes) throws AshlarException;
+  }
+
+  /**
+   * Prepares another writer, given the chunks that can be committed and the size of all bytes
+   * taken.
+   */
+  interface Successor {
+    Sink takeOver(Publishable sealed) throws AshlarException;
+  }
+
+  /**
+   * After a failed call, passes every byte taken so far on to another writer. Only for a writer
+   * that started at offset 0.
+   */
+  void handOver(ClientServices services, AshlarException failure, Successor successor)
+      throws AshlarException {
+    List<ChunkWrite> unsent = sender.abandon(failure);
+    Sink sink = successor.takeOver(new Publishable(sender.takeSealed(), size));
+    List<ChunkWrite> onServers = new ArrayList<>();
+    for (ChunkWrite rest : unsent) { // memory first, because the successor needs it
+      if (rest.batches().stream().allMatch(Batch::inMemory)) {
+        for (Batch kept : rest.batches()) {
+          pass(kept, rest.index() * policy.chunkBytes() + kept.blockOffset() * policy.k(), sink);
+        }
+      } else {
+        onServers.add(rest);
+      }
+    }
+    if (batch != null) {
+      pass(batch, size - batch.bytes(), sink);
+    }
+    for (ChunkWrite rest : onServers) {
+      readBack(services, rest, sink);
+    }
+  }
+
+  private static void pass(Batch batch, long offset, Sink sink) throws AshlarException {
+    long at = offset;
+    for (ByteBuffer view : batch.data()) {
+      int length = view.remaining();
+      sink.write(at, view);
+      at += length;
+    }
+    batch.free();
+  }
+
+  private void readBack(ClientServices services, ChunkWrite rest, Sink sink)
+      throws AshlarException {
+    long length = rest.length();
+    Extent whole =
+        new Extent(
+            0,
+            length,
+            new StoredChunk(policy, ChunkUpload.forReader(rest.place(), rest.committed()), false),
+            0);
+    long at = rest.index() * policy.chunkBytes();
+    try (ContentStream stream = new ContentStream(services, _ -> whole, name, 0, length, length)) {
+      for (List<ByteBuffer> views = stream.next(Long.MAX_VALUE);
+          !views.isEmpty();
+          views = stream.next(Long.MAX_VALUE)) {
+        for (ByteBuffer view : views) {
+          int count = view.remaining();
+          sink.write(at, view);
+          at += count;
+        }
+      }
+    }
   }
 
   /** Lets go of everything that is not published. */

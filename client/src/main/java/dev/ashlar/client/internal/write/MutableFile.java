@@ -175,6 +175,11 @@ public final class MutableFile implements WritableFile {
     return pending.edits();
   }
 
+  /** See {@link ChunkAllocator#startAtSlot}. */
+  void startAtSlot(int slot) {
+    allocator.startAtSlot(slot);
+  }
+
   public void useReserve(boolean allowed) {
     usingReserve = allowed;
     allocator.useReserve(allowed);

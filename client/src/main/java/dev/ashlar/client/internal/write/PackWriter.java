@@ -5,11 +5,15 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes one pack: the bytes of some small files one after the other as a staged file, and one
@@ -40,11 +44,18 @@ final class PackWriter {
    */
   List<SmallFile> write(List<SmallFile> files, boolean more) {
     List<SmallFile> left = new ArrayList<>(files);
+    Policy narrow = null;
     for (int i = 1; ; i++) {
       try {
-        return written(left, more);
+        return written(left, more && narrow == null, narrow);
       } catch (AshlarException e) {
-        if (i == TRIES || !dropped(e)) {
+        Optional<Policy> offered = NarrowPolicy.offeredBy(e);
+        if (offered.isPresent()) {
+          if (narrow != null || i == TRIES) {
+            return left;
+          }
+          narrow = offered.get();
+        } else if (i == TRIES || !dropped(e)) {
           fail(left, e);
           return List.of();
         }
@@ -60,7 +71,8 @@ final class PackWriter {
     return e.code() == ErrorCode.CONFLICT || e.code() == ErrorCode.LEASE_LOST;
   }
 
-  private List<SmallFile> written(List<SmallFile> files, boolean more) throws AshlarException {
+  private List<SmallFile> written(List<SmallFile> files, boolean more, @Nullable Policy narrow)
+      throws AshlarException {
     if (files.stream().allMatch(f -> f.bytes() == 0)) {
       List<Placed> empty =
           files.stream().filter(SmallFile::beginCommit).map(f -> new Placed(f, 0)).toList();
@@ -69,7 +81,7 @@ final class PackWriter {
           : settle(empty, commit(0, 0, List.of(), empty, false).outcomes());
     }
     String policy = files.getFirst().options().policy();
-    try (StagedContent pack = staged(files, policy)) {
+    try (StagedContent pack = staged(files, narrow == null ? policy : narrow.toString())) {
       pack.writer().expect(files.stream().mapToLong(SmallFile::bytes).sum());
       List<Placed> taken = new ArrayList<>();
       List<SmallFile> others = new ArrayList<>();

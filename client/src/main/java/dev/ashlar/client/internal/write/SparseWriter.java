@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 
-/** Continues a put after its first hole, when chunks no longer line up with file offsets. */
+/** Continues a put after a hole or a failure, when chunks no longer line up with file offsets. */
 final class SparseWriter implements FileWriter {
   private static final int TRANSFER_BYTES = 256 << 10;
 

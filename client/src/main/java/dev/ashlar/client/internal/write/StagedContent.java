@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.session.Codes;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply.Opened;
@@ -40,7 +41,19 @@ public final class StagedContent implements AutoCloseable {
   public static StagedContent start(
       ClientServices services, String name, long parent, StageOptions options)
       throws AshlarException {
-    int chunks = options.expectedSize() == 0 ? 0 : 1;
+    try {
+      return start(services, name, parent, options, options.expectedSize() == 0 ? 0 : 1);
+    } catch (AshlarException e) {
+      if (NarrowPolicy.offeredBy(e).isEmpty()) {
+        throw e;
+      }
+      return start(services, name, parent, options, 0); // the first write gets the offer again
+    }
+  }
+
+  private static StagedContent start(
+      ClientServices services, String name, long parent, StageOptions options, int chunks)
+      throws AshlarException {
     ClientConfig config = services.config();
     Opened opened =
         services

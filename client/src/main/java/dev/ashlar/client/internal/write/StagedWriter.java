@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +33,7 @@ public final class StagedWriter implements FileWriter {
   private final StagedContent staged;
   private boolean committed;
 
-  /** Takes over at the first hole. */
+  /** Takes over at the first hole, or when a chunk cannot be written as planned. */
   private @Nullable SparseWriter sparse;
 
   private StagedWriter(
@@ -78,7 +79,12 @@ public final class StagedWriter implements FileWriter {
       return sparse.write(source);
     }
     int count = source.remaining();
-    staged.writer().write(source);
+    try {
+      staged.writer().write(source);
+    } catch (AshlarException e) {
+      var _ = recover(e).write(source);
+      return count;
+    }
     publishSome();
     return count;
   }
@@ -92,7 +98,15 @@ public final class StagedWriter implements FileWriter {
     long total = 0;
     while (total < limit) {
       long part = Math.min(limit - total, 1L << 30);
-      long count = staged.writer().transferFrom(source, part);
+      long before = size();
+      long count;
+      try {
+        count = staged.writer().transferFrom(source, part);
+      } catch (AshlarException e) {
+        SparseWriter rest = recover(e);
+        total += rest.size() - before;
+        return total + rest.transferFrom(source, limit - total);
+      }
       total += count;
       publishSome();
       if (count < part) {
@@ -106,17 +120,43 @@ public final class StagedWriter implements FileWriter {
   public void skip(long bytes) throws AshlarException {
     checkOpen();
     if (sparse == null && bytes > 0 && services.level().hasExtents()) {
-      Attr prefix = commit(staged.seal(), Command.Link.NONE, false);
-      staged.writer().settle();
-      MutableFile file =
-          new MutableFile(services, name, staged.lease(), prefix, MutableFile.Throttle.NONE);
-      sparse = new SparseWriter(services.world(), file, link, options);
+      seal();
+      if (sparse == null) {
+        var _ = continueAfter(staged.seal());
+      }
     }
     if (sparse != null) {
       sparse.skip(bytes);
     } else {
       FileWriter.super.skip(bytes);
     }
+  }
+
+  /** Commits these chunks, and goes on with a writer that is not tied to their layout. */
+  private MutableFile continueAfter(ContentWriter.Publishable sealed) throws AshlarException {
+    Attr prefix = commit(sealed, Command.Link.NONE, false);
+    staged.writer().settle();
+    MutableFile file =
+        new MutableFile(services, name, staged.lease(), prefix, MutableFile.Throttle.NONE);
+    file.startAtSlot(Math.toIntExact(prefix.size() / staged.policy().chunkBytes() + 1));
+    sparse = new SparseWriter(services.world(), file, link, options);
+    return file;
+  }
+
+  /** Carries on after the servers of a chunk failed, or the policy has too few disks. */
+  private SparseWriter recover(AshlarException failure) throws AshlarException {
+    if (failure.code() != ErrorCode.CONFLICT
+        || failure != staged.writer().failure()
+        || !services.level().hasExtents()) {
+      throw failure;
+    }
+    try {
+      staged.writer().handOver(services, failure, sealed -> continueAfter(sealed)::write);
+    } catch (Throwable e) {
+      close(); // a file with bytes missing must not be committed
+      throw e;
+    }
+    return Objects.requireNonNull(sparse);
   }
 
   private void publishSome() throws AshlarException {
@@ -177,12 +217,19 @@ public final class StagedWriter implements FileWriter {
 
   /** Makes all bytes durable, which {@link #commit} does otherwise. */
   public void seal() throws AshlarException {
-    staged.writer().seal();
+    try {
+      if (sparse == null) {
+        staged.writer().seal();
+      }
+    } catch (AshlarException e) {
+      var _ = recover(e);
+    }
   }
 
   @Override
   public Attr commit() throws AshlarException {
     checkOpen();
+    seal();
     Attr attr = sparse != null ? sparse.commit() : commit(staged.seal(), link, true);
     committed = true;
     staged.published();

@@ -108,4 +108,8 @@ public final class Journals {
     c.delete(Table.ORPHAN_JOURNALS.key(journal.id));
     new Leases(c).dropStaged(new Continuation.DropStaged(journal.stagingInode, journal.epoch, 0));
   }
+
+  public static List<JournalRow> open(Tables t) {
+    return all(t).stream().filter(journal -> isOpen(t, journal)).toList();
+  }
 }

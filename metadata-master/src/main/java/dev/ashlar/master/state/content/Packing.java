@@ -9,6 +9,8 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -110,6 +112,12 @@ public final class Packing {
     }
   }
 
+  private boolean standsIn(Policy pack, Policy wanted) {
+    return c.level() >= FeatureLevel.STEPWISE
+        && NarrowPolicy.isNarrow(pack)
+        && pack.m() >= wanted.m();
+  }
+
   private Attr make(PackedFile f, Target target) {
     Command.Link link = f.link();
     InodeRow parent = Inodes.directory(c, link.parent());
@@ -120,7 +128,9 @@ public final class Packing {
           ErrorCode.INVALID,
           Inodes.path(c, link.parent(), link.name()) + ": does not lie in its pack");
     }
-    if (target.policy != null && !policy.equals(target.policy)) {
+    if (target.policy != null
+        && !policy.equals(target.policy)
+        && !standsIn(target.policy, policy)) {
       throw new Refusal(
           ErrorCode.CONFLICT,
           Inodes.path(c, link.parent(), link.name())

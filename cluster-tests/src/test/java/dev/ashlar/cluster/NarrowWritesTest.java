@@ -1,0 +1,144 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Compactor;
+import dev.ashlar.client.FileBatch;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.RiskPage;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Three servers under rs-2-1, of which one stops: no group of the policy can take a write. */
+@Tag("extended")
+class NarrowWritesTest {
+  private static final int MIB = 1 << 20;
+
+  @TempDir Path dir;
+
+  /** With little memory the stream cannot keep a whole chunk, and must read it back. */
+  @ParameterizedTest
+  @ValueSource(ints = {16, 96})
+  void streamContinuesWhenAServerStopsInMidChunk(int memoryMib) throws IOException {
+    byte[] content = FixtureFiles.bytes(1, 40 * MIB + 12_345);
+    try (InProcessCluster cluster = start();
+        AshlarFileSystem fs =
+            AshlarFileSystem.connect(
+                ClientConfig.of(cluster.address()).withMemoryBytes((long) memoryMib * MIB))) {
+      try (FileWriter writer = fs.stage(Attr.ROOT, "stream", StageOptions.DEFAULT)) {
+        writer.write(ByteBuffer.wrap(content, 0, 31 * MIB));
+        cluster.run("server", "maintenance", "server-3").mustSucceed();
+        cluster.stopServer(3);
+        writer.transferFrom(
+            Channels.newChannel(new ByteArrayInputStream(content, 31 * MIB, content.length)),
+            Long.MAX_VALUE);
+        assertEquals("rs-2-1", writer.commit().policy());
+      }
+      FixtureFiles.expect(fs, "stream", content);
+    }
+  }
+
+  @Test
+  void everyKindOfWriterContinuesAndIsReencodedLater() throws Exception {
+    Map<String, byte[]> files = new TreeMap<>();
+    try (InProcessCluster cluster = start();
+        AshlarFileSystem fs = cluster.connect();
+        ExecutorService threads = Executors.newCachedThreadPool()) {
+      cluster.stopServer(3); // unannounced: the first writer waits for the leader to notice
+      files.put("large", FixtureFiles.bytes(1, 9 * MIB));
+      FixtureFiles.put(fs, "large", files.get("large"), "");
+      List<Future<Attr>> puts = new ArrayList<>();
+      for (int i = 0; i < 30; i++) {
+        String name = "small" + i;
+        byte[] bytes = FixtureFiles.bytes(i, 1_000);
+        files.put(name, bytes);
+        puts.add(threads.submit(() -> FixtureFiles.put(fs, name, bytes, "")));
+      }
+      for (Future<Attr> put : puts) {
+        assertEquals("rs-2-1", put.get(1, TimeUnit.MINUTES).policy());
+      }
+      files.put("batched", FixtureFiles.bytes(2, 500));
+      FileBatch batch = new FileBatch(fs, Attr.ROOT, 0644);
+      batch.add("batched", files.get("batched"));
+      assertNull(batch.commit().getFirst().refusal());
+      files.put("shared", FixtureFiles.bytes(3, 700));
+      try (PosixFileSystem posix = new PosixFileSystem(fs);
+          OpenFile file = posix.create(Attr.ROOT, "shared", 0644, new Owner(0, 0), true)) {
+        file.write(0, ByteBuffer.wrap(files.get("shared")));
+      }
+      assertEquals(List.of("DATA_NARROW", "SERVER_DOWN", "WRITES_NARROW"), codes(fs));
+      assertEquals(1, fs.health().tolerance().disks());
+      assertTrue(fs.statfs().usableFreeBytes() > 0);
+      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      assertThrows(AshlarException.class, () -> compactor.restorePolicies(() -> true));
+
+      cluster.start();
+      assertTrue(compactor.restorePolicies(() -> true) > 0);
+      for (Map.Entry<String, byte[]> file : files.entrySet()) {
+        FixtureFiles.expect(fs, file.getKey(), file.getValue());
+      }
+      InProcessCluster.await("the end of narrow data", () -> codes(fs).isEmpty());
+    }
+  }
+
+  @Test
+  void journalsContinueAndCountInRisk() throws IOException {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 5)) {
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        FixtureFiles.put(fs, "first", new byte[1], "rs-4-1");
+        cluster.run("server", "maintenance", "server-5").mustSucceed();
+        cluster.stopServer(5);
+        FileHandle file = fs.create(Attr.ROOT, "log", 0644, true, "rs-4-1");
+        FixtureJournal.write(fs, file, fs);
+        long[] replicas = fs.journals().getFirst().disks();
+        assertEquals(2, replicas.length);
+        assertTrue(
+            fs.risk(replicas, new RiskPage.Cursor(Long.MAX_VALUE, 0, 0))
+                .files()
+                .contains(new RiskPage.File("/log", false)));
+        fs.abort(file);
+      }
+    }
+  }
+
+  private InProcessCluster start() throws IOException {
+    InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+    cluster.start();
+    return cluster;
+  }
+
+  private static List<String> codes(AshlarFileSystem fs) throws IOException {
+    return fs.health().reasons().stream().map(HealthReason::code).sorted().toList();
+  }
+}

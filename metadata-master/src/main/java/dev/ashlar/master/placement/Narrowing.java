@@ -1,0 +1,75 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.ToIntFunction;
+
+/** Chooses the {@link NarrowPolicy} that keeps a cluster writable while disks are absent. */
+public final class Narrowing {
+  private Narrowing() {}
+
+  /**
+   * The stand-in for a policy that cannot be written because disks are absent. It keeps as much
+   * parity as the disks allow. It is the widest such code that still survives the loss of a domain,
+   * or else of a host, if the policy does; otherwise the widest that fits.
+   *
+   * <p>Empty if the policy is writable, if the cluster never had enough disks for it, or if it only
+   * lacks space.
+   */
+  public static Optional<Policy> choose(Placement placement, Policy policy) {
+    Topology topology = placement.topology();
+    List<Long> disks = placement.loads().eligible().stream().map(disk -> disk.id).toList();
+    if (!isPossible(policy, topology.disks().size(), placement.inService().size(), disks.size())
+        || placement.isWritable(policy)) {
+      return Optional.empty();
+    }
+    int m = Math.min(policy.m(), disks.size() - 1);
+    int widest = Math.min(policy.k(), disks.size() - m);
+    Spread usual = Spread.best(topology, topology.disks().keySet(), policy.width());
+    for (ToIntFunction<Spread> blocks :
+        List.<ToIntFunction<Spread>>of(Spread::perDomain, Spread::perHost)) {
+      for (int k = widest; k >= 1 && blocks.applyAsInt(usual) <= policy.m(); k--) {
+        if (blocks.applyAsInt(Spread.best(topology, disks, k + m)) <= m) {
+          return Optional.of(NarrowPolicy.of(policy, k, m));
+        }
+      }
+    }
+    return Optional.of(NarrowPolicy.of(policy, widest, m));
+  }
+
+  /**
+   * Whether a stand-in exists for these numbers of disks. It must survive one loss if the policy
+   * does.
+   */
+  public static boolean isPossible(Policy policy, long registered, long inService, long writable) {
+    return registered >= policy.width()
+        && inService < policy.width()
+        && writable > Math.min(1, policy.m());
+  }
+
+  /** The number of chunks that wait to be re-encoded. */
+  public static long chunks(Topology topology) {
+    return topology.groups().values().stream()
+        .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
+        .mapToLong(group -> topology.countsOf(group).chunks())
+        .sum();
+  }
+
+  public static List<HealthReason> healthReasons(Topology topology) {
+    long chunks = chunks(topology);
+    return chunks == 0
+        ? List.of()
+        : List.of(
+            HealthReason.warn(
+                "DATA_NARROW",
+                "A narrower code than the policy is used for "
+                    + Plural.of(chunks, "chunk")
+                    + ", written while disks were absent",
+                "Bring the missing servers back or add disks; the chunks are then re-encoded"));
+  }
+}

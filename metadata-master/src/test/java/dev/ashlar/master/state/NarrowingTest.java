@@ -1,0 +1,49 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.protocol.Policy;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class NarrowingTest {
+  private static Optional<String> choice(PlannedCluster c) {
+    return Narrowing.choose(new Placement(c.topology(), c.view()), c.world.policy)
+        .map(Policy::toString);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "rs-6-3, 4, 1, rs-3-3",
+    "rs-6-3, 3, 1, rs-3-3",
+    "rs-4-2, 2, 1, rs-2-2",
+    "rs-6-3, 4, 2, mirror-4",
+    "rs-4-2, 4, 2, rs-2-2",
+    "rs-4-2, 2, 2, mirror-2",
+    "xor-2-1, 1, 1, mirror-2"
+  })
+  void keepsTheParityThatTheDisksAllow(String policy, int disksEach, int hostsDown, String code) {
+    PlannedCluster c = PlannedCluster.of(policy, 3, disksEach);
+    assertEquals(Optional.empty(), choice(c));
+    for (int host = 1; host <= hostsDown; host++) {
+      c.setHost("h" + host, Health.SUSPECT);
+    }
+    assertEquals(Optional.of(code + "-64k-8128k"), choice(c));
+  }
+
+  @Test
+  void neverGivesUpAllRedundancyOrHidesALackOfDisksOrSpace() {
+    assertEquals(Optional.empty(), choice(PlannedCluster.of("rs-6-3", 3, 2)));
+    PlannedCluster c = PlannedCluster.of("rs-2-1", 3, 1);
+    c.setHost("h1", Health.FULL);
+    assertEquals(Optional.empty(), choice(c));
+    c.setHost("h1", Health.SUSPECT);
+    c.setHost("h2", Health.SUSPECT);
+    assertEquals(Optional.empty(), choice(c));
+  }
+}

@@ -1,0 +1,41 @@
+package dev.ashlar.protocol;
+
+import java.util.Optional;
+
+/**
+ * Stand-ins for a policy while too few disks are reachable for it. Their blocks are one cell
+ * shorter than the largest, as in {@code rs-3-3-64k-8128k}. That marks their placement groups for
+ * the masters, and every release can read them.
+ */
+public final class NarrowPolicy {
+  private static final String REFUSAL = "Too few disks are available for this policy; write with ";
+
+  private NarrowPolicy() {}
+
+  /** The stand-in for a policy that has so many data and parity blocks. */
+  public static Policy of(Policy policy, int k, int m) {
+    Policy.Kind kind = k == 1 ? Policy.Kind.MIRROR : policy.kind();
+    return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy));
+  }
+
+  public static boolean isNarrow(Policy policy) {
+    return policy.blockBytes() == blockBytes(policy);
+  }
+
+  private static int blockBytes(Policy policy) {
+    return (BlockLayout.BLOCK_BYTES / policy.cellBytes() - 1) * policy.cellBytes();
+  }
+
+  /** The leader's answer to an allocation that would succeed under {@code narrow}. */
+  public static AshlarException refusal(Policy narrow) {
+    return new AshlarException(ErrorCode.CONFLICT, REFUSAL + narrow);
+  }
+
+  /** The policy that a {@link #refusal} names; empty for other errors. */
+  public static Optional<Policy> offeredBy(AshlarException e) {
+    String message = String.valueOf(e.getMessage());
+    return e.code() == ErrorCode.CONFLICT && message.startsWith(REFUSAL)
+        ? Optional.of(Policy.parse(message.substring(REFUSAL.length())))
+        : Optional.empty();
+  }
+}
