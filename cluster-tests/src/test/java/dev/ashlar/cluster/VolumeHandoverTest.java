@@ -203,6 +203,21 @@ class VolumeHandoverTest {
   }
 
   @Test
+  void largeWritesWhoseCommitsOverlapSurviveAKill() throws IOException {
+    rig.volume("create large 96m");
+    VolumeRig.Job gateway = rig.gateway("a");
+    rig.sh(
+        """
+        head -c 96M /dev/urandom > image
+        nbdcopy --connections=1 --request-size=1048576 --requests=16 image $(uri a large)
+        """);
+    gateway.signal("KILL");
+    gateway.awaitExit();
+    rig.gateway("a");
+    rig.sh("nbdcopy $(uri a large) - | cmp image");
+  }
+
+  @Test
   void aLiveGatewayKeepsItsLeaseWhenAnotherBindsItsDeletedSocket() throws IOException {
     rig.volume("create kept 16m");
     VolumeRig.Job first = rig.gateway("a");

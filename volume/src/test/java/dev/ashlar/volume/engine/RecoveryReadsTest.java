@@ -1,0 +1,41 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import java.nio.ByteBuffer;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.Test;
+
+/** The time until a restarted gateway serves again is mostly the round trips of recovery. */
+@NullMarked
+final class RecoveryReadsTest {
+  private static final int BLOCKS = 4096;
+
+  @Test
+  void aThousandSmallCommitsAreRecoveredWithFewReads() throws AshlarException {
+    VolumeConfig config =
+        VolumeConfig.standard(RealWorld.INSTANCE, 1L << 40, () -> 16 << 20, () -> {});
+    MemoryLog log = new MemoryLog();
+    Volume volume = Volume.create(log, BLOCKS * BLOCK_BYTES, config);
+    BlockDevice device = new WriteThrough(volume);
+    SplittableRandom random = new SplittableRandom(1);
+    byte[] block = new byte[BLOCK_BYTES];
+    for (int i = 0; i < 1000; i++) {
+      random.nextBytes(block);
+      device.write(random.nextLong(BLOCKS) * BLOCK_BYTES, ByteBuffer.wrap(block));
+    }
+
+    MemoryLog crashed = log.committed();
+    AtomicInteger reads = new AtomicInteger();
+    crashed.hook = _ -> reads.incrementAndGet();
+    Volume recovered = Volume.open(crashed, config);
+    assertTrue(reads.get() < 100, reads + " reads");
+    assertArrayEquals(VolumeTest.content(volume), VolumeTest.content(recovered));
+  }
+}
