@@ -15,7 +15,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -59,7 +59,7 @@ final class ChunkSender implements AutoCloseable {
   private final List<ChunkWrite> underWay = new ArrayList<>();
   private final TreeMap<Integer, CommittedChunk> sealed = new TreeMap<>();
   private final Set<Long> failedGroups = new LinkedHashSet<>();
-  private final Map<ChunkWrite, Long> firstFailureNs = new IdentityHashMap<>();
+  private final Map<ChunkWrite, Long> firstFailureNs = new HashMap<>();
   private final List<ChunkWrite> abandoned = new ArrayList<>();
   private @Nullable ChunkWrite lastSealed;
   private boolean restarting;

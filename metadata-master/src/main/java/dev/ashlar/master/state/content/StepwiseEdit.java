@@ -32,6 +32,7 @@ import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
@@ -151,14 +152,14 @@ public final class StepwiseEdit {
   /** Returns whether the new version is complete. */
   private boolean advance(Attr file) {
 
-    while (complete(file)) {
-      if (phase == Phase.TRIM) {
-        return true;
+    for (Phase next : EnumSet.range(phase, Phase.TRIM)) {
+      phase = next;
+      if (!complete(file)) {
+        return false;
       }
-      phase = Phase.values()[phase.ordinal() + 1];
       part = 0;
     }
-    return false;
+    return true;
   }
 
   /** Works on the current phase, and returns false if the budget runs out. */

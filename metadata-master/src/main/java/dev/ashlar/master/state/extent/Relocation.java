@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.extent;
 
-import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
