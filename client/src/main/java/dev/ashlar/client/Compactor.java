@@ -36,7 +36,8 @@ public final class Compactor {
   }
 
   /**
-   * Like {@link #round}, but only re-encodes data that got a narrower code while disks were absent.
+   * Re-encodes the data that got a narrower code while disks were absent, which {@link #round}
+   * leaves alone. Fails while too few of them are back.
    */
   public int restorePolicies(BooleanSupplier proceed) throws AshlarException {
     return compaction.round(proceed, true);

@@ -136,10 +136,13 @@ final class Cluster {
   /** What the leading master does beside, with packs of any age. */
   private static void repack(AshlarFileSystem files, SimWorld world) {
     Compactor repacker = new Compactor(files, Duration.ofSeconds(5));
+    Compactor restorer = new Compactor(files, Duration.ofSeconds(5));
+    int rounds = 0;
     while (true) {
       try {
-        world.sleep(10_000_000_000L);
-        var _ = repacker.round(() -> true);
+        world.sleep(5_000_000_000L);
+        var _ =
+            ++rounds % 2 == 0 ? repacker.round(() -> true) : restorer.restorePolicies(() -> true);
       } catch (AshlarException e) {
         world.scheduler().trace().note(world.scheduler().nowNs(), "repacker: " + e.getMessage());
       } catch (InterruptedException e) {

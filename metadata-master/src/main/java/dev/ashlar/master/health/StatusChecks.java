@@ -67,7 +67,12 @@ public final class StatusChecks {
             .count();
     return canWrite(status, usable::contains)
         || Narrowing.isPossible(
-            Policies.of(status.policy()), status.disks().size(), inService, usable.size());
+            Policies.of(status.policy()),
+            status.disks().size(),
+            inService,
+            status.disks().stream().filter(disk -> !disk.state().equals("failed")).count()
+                - inService,
+            usable.size());
   }
 
   private void checkData() {
@@ -116,11 +121,13 @@ public final class StatusChecks {
     }
     LongPredicate inService = disk -> view.disk(disk).health().readable();
     long writable = count(status, disk -> view.disk(disk).writable());
-    if (Narrowing.isPossible(policy, status.disks().size(), count(status, inService), writable)) {
+    long silent = count(status, disk -> view.disk(disk).health().isSilent());
+    if (Narrowing.isPossible(
+        policy, status.disks().size(), count(status, inService), silent, writable)) {
       warn(
           "WRITES_NARROW",
-          "Policy %s needs %s, but the cluster has %s in service. New data gets a narrower code; clients of 0.3.0 and clusters at feature level 1 cannot write"
-              .formatted(policy, Plural.of(policy.width(), "disk"), count(status, inService)),
+          "Policy %s needs %s, but only %s can be written. New data gets a narrower code; clients of 0.3.0 and clusters at feature level 1 cannot write"
+              .formatted(policy, Plural.of(policy.width(), "disk"), writable),
           "Start the missing servers or add disks");
     } else if (canWrite(status, inService)) {
       error(

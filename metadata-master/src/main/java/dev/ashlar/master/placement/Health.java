@@ -23,6 +23,11 @@ public enum Health {
     return this == UP || this == FULL;
   }
 
+  /** Whether it is unavailable, but may return with its blocks. */
+  public boolean isSilent() {
+    return this == SUSPECT || this == DOWN;
+  }
+
   /** Whether its blocks should be rebuilt elsewhere. */
   public boolean gone() {
     return this == DOWN || this == LOST;

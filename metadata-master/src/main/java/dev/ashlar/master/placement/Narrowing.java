@@ -24,7 +24,13 @@ public final class Narrowing {
   public static Optional<Policy> choose(Placement placement, Policy policy) {
     Topology topology = placement.topology();
     List<Long> disks = placement.loads().eligible().stream().map(disk -> disk.id).toList();
-    if (!isPossible(policy, topology.disks().size(), placement.inService().size(), disks.size())
+    long silent =
+        topology.disks().keySet().stream()
+            .map(disk -> placement.view().disk(disk).health())
+            .filter(Health::isSilent)
+            .count();
+    if (!isPossible(
+            policy, topology.disks().size(), placement.inService().size(), silent, disks.size())
         || placement.isWritable(policy)) {
       return Optional.empty();
     }
@@ -46,10 +52,12 @@ public final class Narrowing {
    * Whether a stand-in exists for these numbers of disks. It must survive one loss if the policy
    * does.
    */
-  public static boolean isPossible(Policy policy, long registered, long inService, long writable) {
-    return registered >= policy.width()
-        && inService < policy.width()
-        && writable > Math.min(1, policy.m());
+  public static boolean isPossible(
+      Policy policy, long registered, long inService, long silent, long writable) {
+    boolean causedByAbsence =
+        inService < policy.width()
+            || (writable < policy.width() && writable + silent >= policy.width());
+    return registered >= policy.width() && causedByAbsence && writable > Math.min(1, policy.m());
   }
 
   /** The number of chunks that wait to be re-encoded. */

@@ -9,10 +9,15 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -33,6 +38,8 @@ import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -137,6 +144,21 @@ final class BoundedEntriesTest {
     assertEquals(EXTENTS * UNIT, x.ask(Relocated.class, command).bytes());
     assertEquals(0, w.rows(Table.CHUNK_REFERENCES.key(command.moves().getFirst().chunk())));
     assertArrayEquals(original(), content(inode));
+  }
+
+  @Test
+  void restrictedRelocationSkipsAFileThatIsTooDeep() {
+    long deep = Attr.ROOT;
+    for (int i = 0; i <= Inodes.MAX_DEPTH; i++) {
+      deep = w.mkdir(deep, "d");
+    }
+    World.done(w.ask(new Command.Rename(Attr.ROOT, "f", deep, "f", false, false)));
+    Caller user = Caller.of(PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7));
+    try (WriteTxn txn = w.store.write()) {
+      Changes c = new Changes(txn, w.nowNs);
+      c.caller(user);
+      assertFalse(Permissions.relocatable(c).test(inode));
+    }
   }
 
   @Test

@@ -37,6 +37,14 @@ class NarrowingTest {
   }
 
   @Test
+  void appliesWhenAbsentAndFullDisksAddUp() {
+    PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 5);
+    c.setHost("h1", Health.SUSPECT);
+    c.topology().disksOf("h2").stream().limit(2).forEach(disk -> c.health.put(disk, Health.FULL));
+    assertEquals(Optional.of("rs-3-3-64k-8128k"), choice(c));
+  }
+
+  @Test
   void neverGivesUpAllRedundancyOrHidesALackOfDisksOrSpace() {
     assertEquals(Optional.empty(), choice(PlannedCluster.of("rs-6-3", 3, 2)));
     PlannedCluster c = PlannedCluster.of("rs-2-1", 3, 1);

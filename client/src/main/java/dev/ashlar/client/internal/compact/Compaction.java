@@ -69,7 +69,7 @@ public final class Compaction {
     this.packs = new LevelOnePacks(services);
   }
 
-  /** Visits all candidates, or only the data that has a narrow policy. */
+  /** Visits either the data that has a narrow policy, or all other candidates. */
   public int round(BooleanSupplier proceed, boolean narrowOnly) throws AshlarException {
     compacted = 0;
     failure = null;
@@ -158,6 +158,8 @@ public final class Compaction {
     Policy policy = relocator.policy();
     long large = RunScanner.largeExtentBytes(policy);
     Predicate<Extent> foreign = extent -> !extent.chunk().policy().equals(policy);
+    Predicate<Extent> narrow =
+        foreign.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()));
     long from = Objects.requireNonNullElse(cursors.remove(file.inode()), 0L);
     RunScanner scanner =
         new RunScanner(
@@ -166,8 +168,8 @@ public final class Compaction {
             policy,
             from,
             narrowOnly
-                ? foreign.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()))
-                : foreign.or(extent -> extent.length() < large));
+                ? narrow
+                : narrow.negate().and(foreign.or(extent -> extent.length() < large)));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
         remember(cursors, file.inode(), run.getFirst().offset());

@@ -155,9 +155,13 @@ final class Relocator {
         ChunkAllocator allocator = new ChunkAllocator(services, scratch)) {
       allocator.useReserve(useReserve);
       allocator.requireExactPolicy();
+      if (parityToKeep() > 0) {
+        requireParity(allocator.reachableBlocks(policy));
+      }
       ChunkUpload.Result target =
           ChunkUpload.run(services, NAME, allocator, policy, copy.length, copy::writeTo);
-      requireNoLoss(target.chunks().getFirst());
+      CommittedChunk written = target.chunks().getFirst();
+      requireParity(Long.bitCount(written.onMember() | written.onReplacement()));
       Command relocate =
           new ExtentCommand.Relocate(
               scratch.inode(),
@@ -170,15 +174,20 @@ final class Relocator {
   }
 
   /** A narrow chunk has all its parity, so it is better than a wide one that lacks blocks. */
-  private void requireNoLoss(CommittedChunk copy) throws AshlarException {
-    int spare = Long.bitCount(copy.onMember() | copy.onReplacement()) - policy.k();
-    for (Extent source : batch) {
-      Policy old = source.chunk().policy();
-      if (NarrowPolicy.isNarrow(old) && spare < Math.min(old.m(), policy.m())) {
-        throw new AshlarException(
-            ErrorCode.UNAVAILABLE, "Too few disks are back to re-encode data as " + policy);
-      }
+  private void requireParity(long blocks) throws AshlarException {
+    if (blocks - policy.k() < parityToKeep()) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "Too few disks are back to re-encode data as " + policy);
     }
+  }
+
+  private int parityToKeep() {
+    return batch.stream()
+        .map(source -> source.chunk().policy())
+        .filter(NarrowPolicy::isNarrow)
+        .mapToInt(narrow -> Math.min(narrow.m(), policy.m()))
+        .max()
+        .orElse(0);
   }
 
   /** The referenced ranges of a chunk, or null if it no longer exists. */

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -106,6 +107,14 @@ public final class ChunkAllocator implements AutoCloseable {
       discard(spare.place().index());
     }
     return null;
+  }
+
+  /** How many blocks of the next chunk have a disk. Stages that chunk as a spare. */
+  public long reachableBlocks(Policy policy) throws AshlarException {
+    ExtentCommand.Allocation request = request(policy, 1, new long[0]);
+    List<ChunkPlace> places = submit(request, new int[0]);
+    addSpares(request, places);
+    return places.getFirst().blocks().stream().filter(BlockPlace::reachable).count();
   }
 
   /** Stages {@code count} chunks, returns the first and keeps the others as spares. */

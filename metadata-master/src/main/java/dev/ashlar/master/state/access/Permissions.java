@@ -54,7 +54,11 @@ public final class Permissions {
 
   private boolean mayRelocate(long inode) {
     InodeRow file = t.inode(inode);
-    return allows(inode, Mode.READ | Mode.WRITE) && (file == null || !losesSetId(file.attr()));
+    try {
+      return allows(inode, Mode.READ | Mode.WRITE) && (file == null || !losesSetId(file.attr()));
+    } catch (Refusal tooDeep) {
+      return false; // the relocation has been accepted, and must not be refused any more
+    }
   }
 
   /** Whether a write by this caller must clear the file's set-user-ID or set-group-ID bit. */

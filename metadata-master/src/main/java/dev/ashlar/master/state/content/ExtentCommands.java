@@ -174,6 +174,7 @@ public final class ExtentCommands {
   public MasterReply commitSmallFiles(long client, PosixCommand.CommitSmallFiles m) {
     leases.require(m.inode(), m.epoch(), client);
     requireCount(m.files().size(), Command.CommitPack.MAX_FILES, "files in one pack");
+    m.files().forEach(file -> leases.requireIdle(file.inode()));
     Map<Integer, ChunkRow> chunks = commitChunks(m.inode(), m.epoch(), List.of(m.chunk()));
     m.files()
         .forEach(file ->
