@@ -34,6 +34,12 @@ public final class LogTail {
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
 
+  /** With segments that are filled completely. */
+  public LogTail(
+      SegmentTable segments, int batchBlocks, LongSupplier mappedBlocks, Runnable onBatchFull) {
+    this(segments, Integer.MAX_VALUE, batchBlocks, mappedBlocks, onBatchFull);
+  }
+
   /**
    * @param segmentFill a segment ends early once it holds about this many blocks
    */
