@@ -144,6 +144,36 @@ class VolumeMapTest {
   }
 
   @Test
+  void aMappingEndsIfAnotherProcessWroteWhileItsGatewayWasDown() throws IOException {
+    rig.volume("create overtaken 8m");
+    String device = map("overtaken");
+    rig.sh("dd if=data of=" + device + " bs=1M oflag=direct");
+    rig.gateway("other");
+    rig.sh(
+        """
+        exec 5< %1$s
+        kill -STOP %2$s; kill %3$s
+        qemu-io -f raw -c 'write 4M 4k' $(uri other overtaken)
+        kill -CONT %2$s
+        if dd if=/dev/zero of=%1$s bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
+        """
+            .formatted(device, mapped("pid"), mapped("gatewayPid")));
+    rig.sh("cmp -n 4M data " + map("overtaken"));
+  }
+
+  @Test
+  void aSecondMappingIsRefusedBeforeTheFirstHasWritten() {
+    rig.volume("create twice 8m");
+    map("twice");
+    rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere");
+    try {
+      rig.mustFail("sh elsewhere volume map --driver loop twice", "is attached by");
+    } finally {
+      rig.attempt("sh elsewhere volume unmap --force twice");
+    }
+  }
+
+  @Test
   void badInputLeavesNoMapping() {
     rig.tryVolume("import - short", new byte[] {1}).mustSucceed();
     rig.mustFail("./ashlar volume map missing", "does not exist");

@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /** {@code volume map}: serves a volume as a local block device, by default in the background. */
@@ -114,7 +115,7 @@ final class MapAction {
       Mapping mapping = new Mapping(directory, cluster, name.toString(), readOnly, identity());
       Optional<LocalDevice> device = mapping.device();
       if (device.isPresent() && mapping.supervisor().process().isPresent()) {
-        if (!Mapping.load(directory).equals(Optional.of(mapping))) {
+        if (!continuesRecord(mapping)) {
           throw new FailedException(
               device.get().path()
                   + " shows an earlier state of "
@@ -141,10 +142,15 @@ final class MapAction {
     return ExitCode.GOOD;
   }
 
+  private static boolean continuesRecord(Mapping mapping) throws IOException {
+    return Mapping.load(mapping.directory())
+        .filter(previous -> previous.continuesAs(mapping.identity()))
+        .isPresent();
+  }
+
   /** Decides about the device of a mapping whose supervisor died. One that is idle is replaced. */
   private boolean isResumable(Mapping mapping, LocalDevice device) throws IOException {
-    Optional<Mapping> previous = Mapping.load(mapping.directory());
-    if (device.driver() == LocalDevice.Driver.NBD && previous.equals(Optional.of(mapping))) {
+    if (device.driver() == LocalDevice.Driver.NBD && continuesRecord(mapping)) {
       return true;
     }
     Optional<String> usage = device.usage();
@@ -211,20 +217,32 @@ final class MapAction {
                 + "' first");
       }
       long deadline = System.nanoTime() + WRITER_WAIT.toNanos();
-      for (String writer = info.servedBy();
-          !readOnly && writer != null && !writer.contains(mapping.label());
-          writer = call.volumes().info(name).servedBy()) {
+      for (Optional<String> writer = otherWriter(info, mapping);
+          !readOnly && writer.isPresent();
+          writer = otherWriter(call.volumes().info(name), mapping)) {
         if (System.nanoTime() - deadline > 0) {
           throw new FailedException(
               "Volume "
                   + name
                   + " is attached by "
-                  + writer
+                  + writer.get()
                   + "; disconnect its clients first, or add --read-only");
         }
         Thread.sleep(POLL);
       }
     }
+  }
+
+  /** Another writable mapping counts even while it has no lease, because its kernel caches. */
+  private static Optional<String> otherWriter(VolumeInfo info, Mapping mapping) {
+    Stream<String> mappings =
+        info.clients().stream()
+            .filter(client -> !client.readOnly())
+            .map(VolumeInfo.Client::gateway)
+            .filter(Mapping::isPrivateGateway);
+    return Stream.concat(Stream.ofNullable(info.servedBy()), mappings)
+        .filter(gateway -> !gateway.contains(mapping.label()))
+        .findFirst();
   }
 
   /** Keeps no connection: only the gateway needs one. */

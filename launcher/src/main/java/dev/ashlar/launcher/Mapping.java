@@ -4,9 +4,11 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.volume.VolumeIdentity;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.Writer;
+import java.net.UnixDomainSocketAddress;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -24,6 +26,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.UUID;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -31,13 +34,14 @@ import org.jspecify.annotations.NullMarked;
  * The record of a mapped volume: a directory that outlives the mapping's processes. The name of the
  * directory is also the label of the block device.
  *
- * @param identity of the volume when it was mapped; a rollback or a forced detach changes it
+ * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
  */
 @NullMarked
 record Mapping(Path directory, String cluster, String volume, boolean readOnly, String identity) {
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
   private static final String FILE = "mapping.properties";
+  private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration POLL = Duration.ofMillis(50);
@@ -48,9 +52,15 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
         .normalize();
   }
 
-  /** The same arguments lead to the same directory. It is short enough to hold a Unix socket. */
-  static Path directory(Path root, String cluster, String volume, boolean readOnly) {
-    String key = String.join("\n", root.toString(), cluster, volume, String.valueOf(readOnly));
+  /**
+   * The same arguments lead to the same directory, but only on this machine: its name tells this
+   * mapping's gateway from those of other hosts. It is short enough to hold a Unix socket.
+   */
+  static Path directory(Path root, String cluster, String volume, boolean readOnly)
+      throws IOException {
+    String boot = Files.readString(Path.of("/proc/sys/kernel/random/boot_id"));
+    String key =
+        String.join("\n", boot, root.toString(), cluster, volume, String.valueOf(readOnly));
     long hash =
         UUID.nameUUIDFromBytes(key.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
     return root.resolve("ashlar-" + Long.toHexString(hash));
@@ -136,6 +146,16 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
 
   String label() {
     return directory.getFileName().toString();
+  }
+
+  /** Whether what the device has cached is still valid for a volume with this identity. */
+  boolean continuesAs(String current) {
+    return VolumeIdentity.continues(identity, current, UnixDomainSocketAddress.of(socket()));
+  }
+
+  /** Whether the description of a gateway is that of any mapping, on any host. */
+  static boolean isPrivateGateway(String gateway) {
+    return SOCKET.matcher(gateway).find();
   }
 
   Optional<LocalDevice> device() {

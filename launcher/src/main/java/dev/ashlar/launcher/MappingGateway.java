@@ -67,7 +67,7 @@ final class MappingGateway {
           }
           continue;
         }
-        return OpenExport.negotiate(socket, mapping.volume());
+        return requireIntact(OpenExport.negotiate(socket, mapping.volume()));
       }
       var _ = logger.join(START_TIMEOUT);
       throw new FailedException("The mapping's gateway did not start: " + lastLine);
@@ -75,6 +75,20 @@ final class MappingGateway {
       process.destroyForcibly();
       throw e;
     }
+  }
+
+  /** After a loss the gateway offers an earlier state, read-only, which the device must not see. */
+  private OpenExport requireIntact(OpenExport export) throws IOException {
+    if (export.isReadOnly() && !mapping.readOnly()) {
+      export.socket().close();
+      throw new FailedException(
+          "Volume "
+              + mapping.volume()
+              + " has lost recent writes. Bring back the failed disks, run 'ashlar volume salvage "
+              + mapping.volume()
+              + "', or map an earlier state with --read-only");
+    }
+    return export;
   }
 
   private void copyLog(Process process) {

@@ -118,7 +118,7 @@ final class MappingSupervisor {
           }
           if (device.isPresent()) { // the kernel has cached content that may be outdated
             LOG.error(
-                "{} was detached by force, replaced or removed; {} now fails all I/O",
+                "{} was written elsewhere, detached by force, replaced or removed; {} now fails all I/O",
                 mapping.volume(),
                 device.get().path());
             client.giveUp();
@@ -151,7 +151,7 @@ final class MappingSupervisor {
 
   private boolean hasSameVolume() throws IOException {
     try {
-      return identity.get().equals(mapping.identity());
+      return mapping.continuesAs(identity.get());
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.NOT_FOUND) {
         return false;

@@ -53,6 +53,15 @@ record GatewayPlace(String socket) {
     }
   }
 
+  /** A {@link WriterToken#id} that still names this place when the cleaner passes it on. */
+  String writerId(String random) {
+    return socket.isEmpty() ? random : socket + "." + random;
+  }
+
+  boolean hasIssued(String writerId) {
+    return !socket.isEmpty() && writerId.startsWith(socket + ".");
+  }
+
   /** The {@link WriterToken#detail} of this process. */
   String detail() {
     return socket.isEmpty() ? "" : socket + "/" + PID + "/" + INSTANCE;

@@ -85,7 +85,11 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
               ? storedToken(catalog, inode).lastWriter()
               : place.detail();
       LeasedLog log =
-          new LeasedLog(catalog, name, handle, new WriterToken(catalog.newToken(), detail, writer));
+          new LeasedLog(
+              catalog,
+              name,
+              handle,
+              new WriterToken(place.writerId(catalog.newToken()), detail, writer));
       catalog.setAttribute(inode, Catalog.WRITER, log.token.toString());
       catalog.fs.checkLease(handle);
       return log;

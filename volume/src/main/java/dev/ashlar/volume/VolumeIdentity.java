@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import java.net.SocketAddress;
 
 /** Tells a client that caches blocks whether it may continue after it has lost its connection. */
 public final class VolumeIdentity {
@@ -10,14 +11,24 @@ public final class VolumeIdentity {
 
   /**
    * Returns a text that changes when the name is reused or the volume is rolled back and, for a
-   * writer, when the volume is detached by force.
+   * writer, when the volume is detached by force or gets a new writer.
    */
   public static String of(AshlarFileSystem fs, VolumeName name, boolean writer)
       throws AshlarException {
     Catalog catalog = new Catalog(fs, RealWorld.INSTANCE);
     long inode = catalog.get(name).inode();
-    return inode
-        + "/"
-        + (writer ? catalog.attribute(inode, ClientRegistry.DETACHED).orElse("") : "");
+    if (!writer) {
+      return inode + "//";
+    }
+    String detached = catalog.attribute(inode, ClientRegistry.DETACHED).orElse("");
+    return inode + "/" + detached + "/" + LeasedLog.storedToken(catalog, inode).lastWriter();
+  }
+
+  /** Whether two identities differ by nothing but a writer that listened on {@code gateway}. */
+  public static boolean continues(String earlier, String current, SocketAddress gateway) {
+    int writer = current.lastIndexOf('/') + 1;
+    return current.equals(earlier)
+        || (earlier.startsWith(current.substring(0, writer))
+            && GatewayPlace.of(gateway).hasIssued(current.substring(writer)));
   }
 }
