@@ -177,6 +177,9 @@ final class HostedVolume {
       if (!writing) {
         startWriting();
       }
+      if (parts.shared != null) {
+        var _ = parts.shared.requireWriter();
+      }
     }
 
     private synchronized void startWriting() {

@@ -175,7 +175,8 @@ final class SharedVolume implements BlockDevice {
     }
   }
 
-  private AttachedVolume requireWriter() throws AshlarException {
+  /** Waits for the lease, unless this gateway has it. */
+  AttachedVolume requireWriter() throws AshlarException {
     requireNotRevoked();
     AttachedVolume current = writer;
     if (current != null) {

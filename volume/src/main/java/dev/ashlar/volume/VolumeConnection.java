@@ -10,7 +10,7 @@ import org.jspecify.annotations.NullMarked;
 public interface VolumeConnection extends AutoCloseable {
   BlockDevice device();
 
-  /** Must precede every change. Fails with LEASE_LOST if this client may not write. */
+  /** Must precede every change. Takes the lease, or fails with LEASE_LOST. */
   void beforeChange() throws AshlarException;
 
   /** Completes when the device has failed for good, and the client should connect again. */

@@ -2,7 +2,10 @@ package dev.ashlar.volume.engine;
 
 import dev.ashlar.protocol.AshlarException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.NullMarked;
 
@@ -20,7 +23,16 @@ public final class WriteThrough implements BlockDevice {
   /** One element per caller of {@link #change}. */
   private final Queue<Range> changing = new ConcurrentLinkedQueue<>();
 
-  private record Range(long start, long end) {}
+  /** One element per caller of {@link #inOrder}, oldest first. Guarded by itself. */
+  private final List<Turn> applying = new ArrayList<>();
+
+  private record Range(long start, long end) {
+    boolean overlaps(long offset, long length) {
+      return start < offset + length && offset < end;
+    }
+  }
+
+  private record Turn(Range range, CompletableFuture<Boolean> ended) {}
 
   /** Writes and trims that are made durable together. */
   @FunctionalInterface
@@ -42,6 +54,33 @@ public final class WriteThrough implements BlockDevice {
       device.flush();
     } finally {
       changing.remove(range);
+    }
+  }
+
+  /**
+   * Applies a part of a {@link #change} after all earlier parts that overlap it. Otherwise a
+   * request that waits on a dead connection could overwrite what its client has written since.
+   *
+   * @param part must end within a timeout, and so must not wait for a client
+   */
+  public <E extends Exception> void inOrder(long offset, long length, Change<E> part)
+      throws AshlarException, E {
+    Turn turn = new Turn(new Range(offset, offset + length), new CompletableFuture<>());
+    List<Turn> earlier;
+    synchronized (applying) {
+      earlier = applying.stream().filter(other -> other.range.overlaps(offset, length)).toList();
+      applying.add(turn);
+    }
+    try {
+      for (Turn other : earlier) {
+        var _ = other.ended.join();
+      }
+      part.applyTo(device);
+    } finally {
+      synchronized (applying) {
+        applying.remove(turn);
+      }
+      turn.ended.complete(true);
     }
   }
 
@@ -74,7 +113,7 @@ public final class WriteThrough implements BlockDevice {
 
   private void awaitDurable(long offset, long length) throws AshlarException {
     for (Range range : changing) {
-      if (range.start < offset + length && offset < range.end) {
+      if (range.overlaps(offset, length)) {
         device.flush();
         return;
       }

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.WriteThrough;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -46,6 +47,11 @@ final class Transmission {
   private final Semaphore privateBytes = new Semaphore(PRIVATE_BYTES);
   private volatile long lastLoggedNs = System.nanoTime() - LOG_INTERVAL_NS;
 
+  /** Set once the client has asked to disconnect, which obliges the server to finish its work. */
+  private volatile boolean disconnecting;
+
+  private volatile boolean clientGone;
+
   /** Carries out a request, and returns the rest of its reply. */
   @FunctionalInterface
   private interface Handler {
@@ -75,6 +81,7 @@ final class Transmission {
       while (wire.awaitInput()) {
         Request request = Request.decode(wire.receive(Request.BYTES));
         if (request.type() == Nbd.CMD_DISC) {
+          disconnecting = true;
           return;
         }
         Request.Failure failure = request.validate(session);
@@ -86,6 +93,9 @@ final class Transmission {
         }
       }
     } finally {
+      if (!wire.isDraining()) {
+        clientGone = true;
+      }
       budget.acquireUninterruptibly(Nbd.MAX_PAYLOAD_BYTES); // every request has a timeout
       ended.complete(true);
     }
@@ -141,10 +151,11 @@ final class Transmission {
               switch (request.type()) {
                 case Nbd.CMD_READ -> read(request, payload);
                 case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
-                default -> modify(request, target -> apply(request, payload, target));
+                default -> modify(request, _ -> apply(request, payload));
               });
     } catch (IOException e) {
-      wire.close(); // the client is gone
+      clientGone = true;
+      wire.close();
     } finally {
       release.run();
     }
@@ -212,12 +223,33 @@ final class Transmission {
     return new ByteBuffer[] {replies.success(request)};
   }
 
-  private void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
+  private void apply(Request request, List<ByteBuffer> payload) throws IOException {
+    if (request.modifies()) {
+      admit(request.offset(), request.length(), target -> apply(request, payload, target));
+    }
+  }
+
+  /** Runs a change once the export admits it, unless the client has died while it waited. */
+  private void admit(long offset, long length, WriteThrough.Change<IOException> change)
+      throws IOException {
+    WriteThrough.Change<IOException> admitted =
+        target -> {
+          session.use().beforeChange().run();
+          if (clientGone && !disconnecting) {
+            throw new EOFException("The client disconnected"); // and may have written elsewhere
+          }
+          change.applyTo(target);
+        };
+    if (device instanceof WriteThrough durable) {
+      durable.inOrder(offset, length, admitted);
+    } else {
+      admitted.applyTo(device);
+    }
+  }
+
+  private static void apply(Request request, List<ByteBuffer> payload, BlockDevice target)
       throws AshlarException {
     long offset = request.offset();
-    if (request.modifies()) {
-      session.use().beforeChange().run();
-    }
     if (request.type() == Nbd.CMD_WRITE) {
       for (ByteBuffer buffer : payload) {
         target.write(offset, buffer);
@@ -227,7 +259,7 @@ final class Transmission {
       for (long end = offset + request.length(); offset < end; offset += ZEROS.capacity()) {
         target.write(offset, ZEROS.slice(0, (int) Math.min(ZEROS.capacity(), end - offset)));
       }
-    } else if (request.modifies()) {
+    } else {
       target.trim(offset, request.length());
     }
   }
@@ -255,17 +287,16 @@ final class Transmission {
         () ->
             request.type() == Nbd.CMD_READ
                 ? streamRead(request, buffer)
-                : modify(request, target -> streamWrite(request, buffer, target)));
+                : modify(request, _ -> streamWrite(request, buffer)));
   }
 
-  private void streamWrite(Request request, ByteBuffer buffer, BlockDevice target)
-      throws IOException {
+  private void streamWrite(Request request, ByteBuffer buffer) throws IOException {
     long end = request.offset() + request.length();
     for (long at = request.offset(); at < end; at += buffer.limit()) {
       wire.receive(piece(buffer, at, end).duplicate());
       try {
-        session.use().beforeChange().run();
-        target.write(at, buffer);
+        long offset = at;
+        admit(offset, buffer.limit(), target -> target.write(offset, buffer));
       } catch (AshlarException | RuntimeException e) {
         wire.skip(end - at - buffer.limit());
         throw e;

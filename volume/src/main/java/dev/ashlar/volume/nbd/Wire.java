@@ -89,6 +89,10 @@ final class Wire implements AutoCloseable {
     }
   }
 
+  boolean isDraining() {
+    return draining;
+  }
+
   ByteBuffer receive(int bytes) throws IOException {
     ByteBuffer target = ByteBuffer.allocate(bytes);
     receive(target);

@@ -46,6 +46,7 @@ final class NbdServerTest {
   private Volume volume;
   private BlockDevice exported;
   private NbdServer server;
+  private volatile Exports.Check beforeChange = () -> {};
   private long memoryBytes = 160 << 20;
   private final CompletableFuture<Void> revoked = new CompletableFuture<>();
 
@@ -69,7 +70,7 @@ final class NbdServerTest {
           BlockDevice device =
               describe(name).readOnly() ? Volume.openReadOnly(log.committed(), CONFIG) : exported;
           openExports.incrementAndGet();
-          return new Use(device, openExports::decrementAndGet, revoked, () -> {});
+          return new Use(device, openExports::decrementAndGet, revoked, () -> beforeChange.run());
         }
 
         @Override
@@ -200,6 +201,58 @@ final class NbdServerTest {
       resume.complete(null);
       assertEquals(0, client.reply(0).error() + client.reply(0).error());
     }
+  }
+
+  @Test
+  void aDelayedWriteIsNotOvertakenByChangesOfItsRange() throws IOException {
+    exported = new WriteThrough(volume);
+    try (RawClient old = connect().go("v", true);
+        RawClient reconnected = connect().go("v", true)) {
+      CompletableFuture<Void> resume = startDelayedWrite(old);
+      reconnected.request(Nbd.CMD_TRIM, 0, 0, 4096);
+      try {
+        for (int i = 1; i < 50; i++) { // other ranges are not held up
+          assertEquals(0, reconnected.call(Nbd.CMD_WRITE, 0, i * 4096L, 4096).error());
+        }
+      } finally {
+        resume.complete(null);
+      }
+      assertEquals(0, old.reply(0).error() + reconnected.reply(0).error());
+      assertEquals(0, committedByte(0));
+    }
+  }
+
+  @Test
+  void aDelayedWriteIsDroppedOnceItsClientHasDied() throws IOException {
+    exported = new WriteThrough(volume);
+    try (RawClient client = connect().go("v", true)) {
+      CompletableFuture<Void> resume = startDelayedWrite(client);
+      client.shutdownOutput();
+      try (RawClient other = connect().go("v", true)) {
+        for (int i = 1; i < 50; i++) {
+          other.call(Nbd.CMD_WRITE, 0, i * 4096L, 4096);
+        }
+      } finally {
+        resume.complete(null);
+      }
+      assertThrows(EOFException.class, () -> client.receive(1));
+      assertEquals(0, committedByte(0));
+    }
+  }
+
+  /** Sends a write that waits for the returned future, as it would for a lease. */
+  private CompletableFuture<Void> startDelayedWrite(RawClient client) throws IOException {
+    CompletableFuture<Void> blocked = new CompletableFuture<>();
+    CompletableFuture<Void> resume = new CompletableFuture<>();
+    beforeChange =
+        () -> {
+          if (blocked.complete(null)) {
+            resume.join();
+          }
+        };
+    client.request(Nbd.CMD_WRITE, 0, 0, 4096);
+    blocked.join();
+    return resume;
   }
 
   /** Sends a write whose commit waits for the returned future. */

@@ -15,11 +15,13 @@ import java.util.Arrays;
 final class RawClient implements AutoCloseable {
   record Reply(long cookie, int error, ByteBuffer data) {}
 
+  private final SocketChannel socket;
   private final Wire wire;
   private long cookie;
 
   RawClient(SocketAddress address) throws IOException {
-    wire = new Wire(SocketChannel.open(address));
+    socket = SocketChannel.open(address);
+    wire = new Wire(socket);
     assertEquals(
         "NBDMAGICIHAVEOPT\0\3", new String(wire.receive(18).array(), StandardCharsets.US_ASCII));
     send(1);
@@ -106,6 +108,11 @@ final class RawClient implements AutoCloseable {
     Reply reply = reply(type == Nbd.CMD_READ ? length : 0);
     assertEquals(sent, reply.cookie);
     return reply;
+  }
+
+  /** To the server this looks like the client's death, but replies can still be observed. */
+  void shutdownOutput() throws IOException {
+    socket.shutdownOutput();
   }
 
   @Override
