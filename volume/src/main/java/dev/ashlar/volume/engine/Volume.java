@@ -340,6 +340,9 @@ public final class Volume implements BlockDevice {
   /** Passes on a measurement, about once a second, so that cleaning follows the free space. */
   public void setFreeSpace(FreeSpace space) throws AshlarException {
     state.change(() -> state.space.update(space));
+    if (writePath != null) {
+      writePath.writer.expectDeletions();
+    }
   }
 
   /** Declares that no client uses the volume, so that cleaning leaves less garbage. */

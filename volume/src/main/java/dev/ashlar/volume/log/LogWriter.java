@@ -50,6 +50,7 @@ public final class LogWriter {
   private volatile boolean hasCommitted;
   private volatile long durable;
   private volatile boolean full;
+  private volatile boolean expectsDeletions;
 
   public LogWriter(
       LogFile file,
@@ -147,6 +148,11 @@ public final class LogWriter {
     } finally {
       ioLock.unlock();
     }
+  }
+
+  /** From now on an exhausted reserve fails with RETRY at first, so the callers must retry. */
+  public void expectDeletions() {
+    expectsDeletions = true;
   }
 
   public boolean isFull() {
@@ -258,7 +264,7 @@ public final class LogWriter {
     if (usingReserve) {
       exhaustedSinceNs = exhausted ? exhaustedSinceNs : now;
       exhausted = true;
-      throw now - exhaustedSinceNs < RESERVE_WAIT_NS
+      throw expectsDeletions && now - exhaustedSinceNs < RESERVE_WAIT_NS
           ? new AshlarException(ErrorCode.RETRY, failure.getMessage(), failure)
           : failure;
     }
