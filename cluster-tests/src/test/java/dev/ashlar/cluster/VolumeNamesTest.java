@@ -133,6 +133,7 @@ class VolumeNamesTest {
     rig.volume("snapshot old@s");
     rig.volume("clone old@s child");
     rig.volumeFails("rename old child", 1, "already exists");
+    rig.volumeFails("rename old old", 1, "already has that name");
     rig.volumeFails("rename missing new", 1, "does not exist");
     rig.volumeFails("rename old@s new", 2, "without '@'");
     VolumeRig.Job client = connect("old");

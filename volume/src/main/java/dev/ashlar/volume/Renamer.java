@@ -26,6 +26,10 @@ record Renamer(Catalog catalog, Attacher attacher) {
       return;
     }
     var _ = catalog.get(from);
+    if (from.equals(to)) {
+      throw new AshlarException(
+          ErrorCode.INVALID, from.title() + " already has that name; give a different new name");
+    }
     catalog.requireAbsent(to);
     List<MasterReply.Entry> orphans = catalog.snapshots(to);
     if (!orphans.isEmpty()) {

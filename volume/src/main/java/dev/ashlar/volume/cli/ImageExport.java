@@ -63,8 +63,8 @@ record ImageExport(Volumes volumes, Terminal terminal) {
       }
       Path path = VolumeCall.imagePath(file);
       if (!Files.exists(path)) {
-        exportToFile(
-            volume, path.resolveSibling(".").toRealPath().resolve(path.getFileName()), progress);
+        Path directory = Objects.requireNonNull(path.toAbsolutePath().getParent());
+        exportToFile(volume, directory.toRealPath().resolve(path.getFileName()), progress);
       } else if (Files.isRegularFile(path)) {
         exportToFile(volume, path.toRealPath(), progress);
       } else {

@@ -21,7 +21,13 @@ final class SalvageAction {
   private SalvageAction() {}
 
   private static void run(VolumeCall call) throws UsageException, IOException {
-    VolumeName name = call.volume(0);
+    VolumeName name = call.name(0);
+    if (name.isSnapshot()) {
+      throw new UsageException(
+          "Snapshots never change; run 'ashlar volume clone "
+              + name
+              + " NEW' and salvage the clone");
+    }
     PrintStream out = call.terminal().out();
     Optional<String> journal = call.volumes().salvageJournal(name);
     journal.ifPresent(outcome -> out.println(call.terminal().printable(outcome)));
