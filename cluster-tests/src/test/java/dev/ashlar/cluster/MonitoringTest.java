@@ -204,7 +204,8 @@ class MonitoringTest {
     browser.awaitText("tbody", "64 MiB");
     open("what-if");
     browser.enter("[data-host=server-1] .button", "");
-    browser.awaitText(".notice", "All data would stay readable, but writes would stop");
+    browser.awaitText(".notice", "All data would stay readable");
+    browser.awaitText("main", "enough would remain for writes");
     browser.enter("[data-host=server-2] .disk", "");
     browser.awaitText("tbody", MARKUP);
     assertEquals(404, get(follower, "/api/risk?server=typo").statusCode());

@@ -41,6 +41,10 @@ public final class VolumeReclaimer {
   private static final long ABANDONED_NS = Duration.ofMinutes(10).toNanos();
 
   private static final long MEMORY_BYTES = 16 << 20;
+
+  /** Enough for the log of a crashed gateway with the default memory. A master must not run out. */
+  private static final long MAX_REPLAY_BYTES = 128 << 20;
+
   private static final long MIN_GARBAGE_BYTES = 1 << 20;
 
   /** What decides whether a volume needs cleaning. */
@@ -117,8 +121,8 @@ public final class VolumeReclaimer {
       return true;
     } catch (AshlarException e) {
       LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
-      dueNs.put(
-          inode, world.nanoTime() + (e.code() == ErrorCode.DATA_LOST ? ABANDONED_NS : RETRY_NS));
+      boolean lasting = e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.TOO_LARGE;
+      dueNs.put(inode, world.nanoTime() + (lasting ? ABANDONED_NS : RETRY_NS));
       return false;
     }
   }
@@ -126,7 +130,7 @@ public final class VolumeReclaimer {
   private boolean needsCleaning(VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space)
       throws AshlarException {
     try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
-      Volume volume = Volume.openReadOnly(log, config);
+      Volume volume = Volume.openReadOnly(log, config, MAX_REPLAY_BYTES);
       volume.markDetached();
       volume.setFreeSpace(space);
       return log.size() == entry.file.size() && volume.needsCleaning(entry.sharedBytes);
@@ -141,6 +145,9 @@ public final class VolumeReclaimer {
     }
     try (LeasedLog log = lease.get()) {
       long before = log.size();
+      if (before != entry.file.size()) { // its replay has not been tried within the memory limit
+        throw new AshlarException(ErrorCode.RETRY, "It has been written");
+      }
       Volume volume = Volume.open(log, config);
       volume.markDetached();
       volume.setFreeSpace(space);

@@ -3,6 +3,7 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
@@ -22,6 +23,14 @@ final class Recovery {
   private Recovery() {}
 
   static VolumeState recover(LogSource source, VolumeConfig config) throws AshlarException {
+    return recover(source, config, Long.MAX_VALUE);
+  }
+
+  /**
+   * The pages that a replay changes cannot be evicted, and their writer may have had more memory.
+   */
+  static VolumeState recover(LogSource source, VolumeConfig config, long maxMapBytes)
+      throws AshlarException {
     ReadAheadLog log = new ReadAheadLog(source);
     Footer last = Footer.readLast(log);
     Deque<Footer> footers = new ArrayDeque<>(List.of(last));
@@ -42,6 +51,13 @@ final class Recovery {
       loadPages(footers, state);
       for (Footer footer : footers) {
         replay(footer, state);
+        if (state.map.memoryBytes() > maxMapBytes) {
+          throw new AshlarException(
+              ErrorCode.TOO_LARGE,
+              "Replaying its log takes more than "
+                  + maxMapBytes
+                  + " bytes of memory; attach it once");
+        }
       }
       if (state.map.mappedBlocks() != last.mappedBlocks()) {
         throw Blocks.corrupt("block count", last.position());

@@ -82,7 +82,13 @@ public final class Volume implements BlockDevice {
   }
 
   public static Volume openReadOnly(LogSource log, VolumeConfig config) throws AshlarException {
-    return new Volume(Recovery.recover(log, config), null);
+    return openReadOnly(log, config, Long.MAX_VALUE);
+  }
+
+  /** Fails with TOO_LARGE if replaying the log's end needs more memory than {@code maxMapBytes}. */
+  public static Volume openReadOnly(LogSource log, VolumeConfig config, long maxMapBytes)
+      throws AshlarException {
+    return new Volume(Recovery.recover(log, config, maxMapBytes), null);
   }
 
   /**

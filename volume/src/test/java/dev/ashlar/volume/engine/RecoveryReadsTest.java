@@ -2,9 +2,12 @@ package dev.ashlar.volume.engine;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
@@ -35,6 +38,11 @@ final class RecoveryReadsTest {
     AtomicInteger reads = new AtomicInteger();
     crashed.hook = _ -> reads.incrementAndGet();
     Volume recovered = Volume.open(crashed, config);
+    assertEquals(
+        ErrorCode.TOO_LARGE,
+        assertThrows(
+                AshlarException.class, () -> Volume.openReadOnly(log.committed(), config, 1_000))
+            .code());
     assertTrue(reads.get() < 100, reads + " reads");
     assertArrayEquals(VolumeTest.content(volume), VolumeTest.content(recovered));
   }
