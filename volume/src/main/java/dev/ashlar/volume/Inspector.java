@@ -114,6 +114,7 @@ record Inspector(Catalog catalog) {
           (extent, chunk) -> {
             if (lostChunks.test(chunk.place().chunk())) {
               suspect.add(extent.offset(), extent.end());
+              log.noteLost(chunk.place().chunk());
             }
           });
       return Salvage.inspect(

@@ -66,6 +66,17 @@ final class KnownLosses {
     }
   }
 
+  /** Notes a chunk that a check has already found to be lost. */
+  void noteLost(long chunk) {
+    lock.lock();
+    try {
+      failedChunks.add(chunk);
+      windows.clear();
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /**
    * Readers are also sent to disks that only might have a missing block. Once that has proved
    * futile, the masters' own record decides.

@@ -37,6 +37,12 @@ final class PinnedLog implements LogSource, AutoCloseable {
     }
   }
 
+  /** Saves the seconds that the first read of a chunk would take to fail. */
+  void noteLost(long chunk) {
+    damaged = true;
+    losses.noteLost(chunk);
+  }
+
   @Override
   public long size() {
     return reader.size();
