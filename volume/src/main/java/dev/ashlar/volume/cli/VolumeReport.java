@@ -11,24 +11,41 @@ import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /** The output of {@code volume list} and {@code volume info}. */
 record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
+  /** A volume whose newest data is lost takes seconds to describe, so lookups overlap. */
+  private static final int CONCURRENT_LOOKUPS = 32;
+
+  private record Described(
+      VolumeName name, @Nullable VolumeInfo info, @Nullable AshlarException failure) {}
+
+  private Described describe(VolumeName name) {
+    try {
+      return new Described(name, volumes.info(name), null);
+    } catch (AshlarException e) {
+      return new Described(name, null, e);
+    }
+  }
+
   /** Returns the exit code. An unreadable volume is reported without hiding the others. */
   int list() throws AshlarException {
     int exit = ExitCode.GOOD;
     List<VolumeInfo> all = new ArrayList<>();
-    for (VolumeName name : volumes.names()) {
-      try {
-        if (!name.isSnapshot()) {
-          all.add(volumes.info(name));
-        }
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND) {
-          terminal.err().println("ashlar volume: " + name + ": " + e.getMessage());
-          exit = ExitCode.FAILED;
-        }
+    List<Described> described =
+        volumes.names().stream()
+            .filter(name -> !name.isSnapshot())
+            .gather(Gatherers.mapConcurrent(CONCURRENT_LOOKUPS, this::describe))
+            .toList();
+    for (Described volume : described) {
+      AshlarException failure = volume.failure();
+      if (volume.info() != null) {
+        all.add(volume.info());
+      } else if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
+        terminal.err().println("ashlar volume: " + volume.name() + ": " + failure.getMessage());
+        exit = ExitCode.FAILED;
       }
     }
     all.stream()
