@@ -29,7 +29,16 @@ final class StoredFormatTest {
    * After a reboot the stores are rebuilt from snapshot and logs; otherwise they are used as is.
    */
   @ParameterizedTest
-  @CsvSource({"1, true", "1, false", "2, true", "2, false", "3, true", "3, false"})
+  @CsvSource({
+    "1, true",
+    "1, false",
+    "2, true",
+    "2, false",
+    "3, true",
+    "3, false",
+    "4, true",
+    "4, false"
+  })
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
     unpack(level, rebooted);
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
