@@ -1,4 +1,4 @@
-# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.3.0 .
+# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.4.0 .
 FROM eclipse-temurin:25-jre
 RUN groupadd --gid 7420 ashlar \
  && useradd --uid 7420 --gid 7420 --home-dir /data ashlar \

@@ -18,7 +18,7 @@ import java.util.List;
  * have left behind.
  */
 public final class Main {
-  static final String VERSION = "0.3.0";
+  static final String VERSION = "0.4.0";
 
   private Main() {}
 
