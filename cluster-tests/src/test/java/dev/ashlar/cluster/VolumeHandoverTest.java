@@ -270,6 +270,21 @@ class VolumeHandoverTest {
   }
 
   @Test
+  void aForcedDetachSticksIfTheClientReconnectsAfterItsSuccessorHasLeft() throws IOException {
+    rig.volume("create late 16m");
+    VolumeRig.Job gateway = rig.gateway("a");
+    VolumeRig.Job client = qemu("a", "late");
+    client.type("write -P 1 0 1000", "wrote 1000");
+    rig.volume("detach --force late");
+    gateway.awaitOutput("Disconnecting the clients of late");
+    try (VolumeConnection successor = connect("b", "late")) {
+      write(successor, 0, new byte[] {3});
+    }
+    client.type(
+        "write -P 2 0 2000", "write failed: Operation not permitted"); // reconnects only now
+  }
+
+  @Test
   void aPausedGatewayServesNothingStaleAfterAForcedDetach() throws IOException {
     rig.volume("create paused 16m");
     VolumeRig.Job gateway = rig.gateway("a");

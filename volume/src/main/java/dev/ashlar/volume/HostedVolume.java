@@ -61,6 +61,12 @@ final class HostedVolume {
     return revoked.isDone();
   }
 
+  /** Whether the volume was detached by force since its first client connected here. */
+  boolean wasDetached() throws AshlarException {
+    Parts opened = parts;
+    return opened != null && opened.registration.wasDetached();
+  }
+
   VolumeConnection connect(String client, Runnable leave) throws AshlarException {
     Parts opened = open();
     Runnable unregister = opened.registration.add(client);

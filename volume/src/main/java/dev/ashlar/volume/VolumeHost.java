@@ -9,7 +9,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The volumes that one gateway serves. Connections to a volume in the same mode share one device,
@@ -35,7 +37,12 @@ public final class VolumeHost {
   private final Map<Key, HostedVolume> hosted = new ConcurrentHashMap<>();
 
   /** By inode: when this gateway dropped its clients. Guarded by this object's monitor. */
-  private final Map<Long, Long> revokedNs = new HashMap<>();
+  private final Map<Long, Revocation> revocations = new HashMap<>();
+
+  /**
+   * @param connections how many of the dropped connections have not come back
+   */
+  private record Revocation(HostedVolume volume, long ns, AtomicInteger connections) {}
 
   private record Key(long inode, HostedVolume.Mode mode) {}
 
@@ -81,15 +88,30 @@ public final class VolumeHost {
     if (readOnly) {
       return HostedVolume.Mode.FIXED;
     }
-    return wasRevokedRecently(inode) && attacher.isDetached(inode)
+    Revocation recent = recentRevocation(inode);
+    if (recent == null) {
+      return HostedVolume.Mode.WRITABLE;
+    }
+    // After another writer, only as many connections count as old clients as were cut off.
+    boolean expected = recent.connections.getAndDecrement() > 0;
+    return attacher.isDetached(inode) || (expected && recent.volume.wasDetached())
         ? HostedVolume.Mode.DETACHED
         : HostedVolume.Mode.WRITABLE;
   }
 
-  private synchronized boolean wasRevokedRecently(long inode) {
-    HostedVolume current = hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE));
-    revokedNs.values().removeIf(ns -> world.nanoTime() - ns > RECONNECT_WINDOW.toNanos());
-    return revokedNs.containsKey(inode) || (current != null && current.isRevoked());
+  private synchronized @Nullable Revocation recentRevocation(long inode) {
+    revocations.values().removeIf(old -> world.nanoTime() - old.ns > RECONNECT_WINDOW.toNanos());
+    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE)));
+    return revocations.get(inode);
+  }
+
+  /** Call under the monitor, before the first of a revoked volume's connections leaves. */
+  private void noteRevocation(long inode, @Nullable HostedVolume volume) {
+    Revocation known = revocations.get(inode);
+    if (volume != null && volume.isRevoked() && (known == null || known.volume != volume)) {
+      revocations.put(
+          inode, new Revocation(volume, world.nanoTime(), new AtomicInteger(volume.connections)));
+    }
   }
 
   private synchronized HostedVolume join(VolumeName name, Key key) throws AshlarException {
@@ -112,10 +134,10 @@ public final class VolumeHost {
   private void leave(Key key, HostedVolume volume) {
     boolean last;
     synchronized (this) {
-      last = --volume.connections == 0;
-      if (volume.isRevoked() && key.mode == HostedVolume.Mode.WRITABLE) {
-        revokedNs.put(key.inode, world.nanoTime());
+      if (key.mode == HostedVolume.Mode.WRITABLE) {
+        noteRevocation(key.inode, volume);
       }
+      last = --volume.connections == 0;
       if (last) {
         hosted.remove(key, volume);
       }
