@@ -1,6 +1,9 @@
 package dev.ashlar.protocol;
 
 import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Stand-ins for a policy while too few disks are reachable for it. Their blocks are one cell
@@ -8,7 +11,12 @@ import java.util.Optional;
  * the masters, and every release can read them.
  */
 public final class NarrowPolicy {
-  private static final String REFUSAL = "Too few disks are available for this policy; write with ";
+  private static final String OFFER = "Writes are only possible with the narrower code ";
+  private static final Pattern OFFER_PATTERN = Pattern.compile(OFFER + "([a-z0-9-]+): ");
+
+  /** The client library passes an offer on as CONFLICT: the data must be written again. */
+  private static final Set<ErrorCode> OFFER_CODES =
+      Set.of(ErrorCode.UNAVAILABLE, ErrorCode.NO_SPACE, ErrorCode.RETRY, ErrorCode.CONFLICT);
 
   private NarrowPolicy() {}
 
@@ -26,16 +34,20 @@ public final class NarrowPolicy {
     return (BlockLayout.BLOCK_BYTES / policy.cellBytes() - 1) * policy.cellBytes();
   }
 
-  /** The leader's answer to an allocation that would succeed under {@code narrow}. */
-  public static AshlarException refusal(Policy narrow) {
-    return new AshlarException(ErrorCode.CONFLICT, REFUSAL + narrow);
+  /**
+   * The leader's answer to an allocation that would succeed under {@code narrow}. It keeps the code
+   * of the failure, so that older clients behave as before.
+   */
+  public static AshlarException offer(Policy narrow, AshlarException failure) {
+    return new AshlarException(
+        failure.code(), OFFER + narrow + ": " + failure.getMessage(), failure);
   }
 
-  /** The policy that a {@link #refusal} names; empty for other errors. */
+  /** The policy that an {@link #offer} names; empty for other errors. */
   public static Optional<Policy> offeredBy(AshlarException e) {
-    String message = String.valueOf(e.getMessage());
-    return e.code() == ErrorCode.CONFLICT && message.startsWith(REFUSAL)
-        ? Optional.of(Policy.parse(message.substring(REFUSAL.length())))
+    Matcher offer = OFFER_PATTERN.matcher(String.valueOf(e.getMessage()));
+    return OFFER_CODES.contains(e.code()) && offer.lookingAt()
+        ? Optional.of(Policy.parse(offer.group(1)))
         : Optional.empty();
   }
 }

@@ -337,7 +337,7 @@ public final class Leader {
    * leader that was deposed and does not know would refuse by what is past: it refuses only what it
    * still would after a barrier.
    */
-  public Command fill(Command command, boolean mayNarrow) throws AshlarException {
+  public Command fill(Command command) throws AshlarException {
     try {
       return chosen(command);
     } catch (AshlarException e) {
@@ -346,7 +346,7 @@ public final class Leader {
     try {
       return chosen(command);
     } catch (AshlarException e) {
-      throw mayNarrow ? narrowerFor(command).map(NarrowPolicy::refusal).orElse(e) : e;
+      throw narrowerFor(command).map(narrow -> NarrowPolicy.offer(narrow, e)).orElse(e);
     }
   }
 

@@ -15,15 +15,9 @@ public sealed interface MasterRequest extends Message {
    * @param client random id of the client's session
    * @param seq from 1 upwards, {@link Command.OpenSession} first and alone
    * @param ackedBelow every command below this number was answered: their results can be forgotten
-   * @param narrows whether the client understands {@link dev.ashlar.protocol.NarrowPolicy#refusal}
    */
   @Tag(100)
-  record Submit(long client, long seq, long ackedBelow, Command command, boolean narrows)
-      implements MasterRequest {
-    public Submit(long client, long seq, long ackedBelow, Command command) {
-      this(client, seq, ackedBelow, command, false);
-    }
-  }
+  record Submit(long client, long seq, long ackedBelow, Command command) implements MasterRequest {}
 
   /**
    * Walks an absolute path, following symbolic links on the way (and at the end if {@code

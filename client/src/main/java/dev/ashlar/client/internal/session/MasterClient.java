@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
@@ -140,7 +141,7 @@ public final class MasterClient implements AutoCloseable {
     long seq = s.window.begin();
     try {
       MasterRequest.Submit request =
-          new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command, true);
+          new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command);
       return expect(attempts.run(request), expected, request);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.SESSION_EXPIRED) {
@@ -327,6 +328,10 @@ public final class MasterClient implements AutoCloseable {
           outages.answered();
           return reply.message();
         } catch (AshlarException e) {
+          if (NarrowPolicy.offeredBy(e).isPresent()) {
+            outages.answered();
+            throw new AshlarException(ErrorCode.CONFLICT, String.valueOf(e.getMessage()), e);
+          }
           open |=
               request instanceof MasterRequest.Submit
                   && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
