@@ -26,33 +26,7 @@ public record VolumeInfo(
     List<Snapshot> snapshots,
     List<Client> clients,
     @Nullable String damage) {
-  /** Without damage. */
-  public VolumeInfo(
-      String name,
-      long sizeBytes,
-      long usedBytes,
-      long storedBytes,
-      String policy,
-      String modified,
-      @Nullable String origin,
-      @Nullable String servedBy,
-      List<Snapshot> snapshots,
-      List<Client> clients) {
-    this(
-        name,
-        sizeBytes,
-        usedBytes,
-        storedBytes,
-        policy,
-        modified,
-        origin,
-        servedBy,
-        snapshots,
-        clients,
-        null);
-  }
-
-  /** Without clients. */
+  /** Without clients or damage. */
   public VolumeInfo(
       String name,
       long sizeBytes,
@@ -73,7 +47,8 @@ public record VolumeInfo(
         origin,
         servedBy,
         snapshots,
-        List.of());
+        List.of(),
+        null);
   }
 
   /**
