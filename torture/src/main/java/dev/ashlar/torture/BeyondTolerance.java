@@ -1,6 +1,5 @@
 package dev.ashlar.torture;
 
-import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.PrintStream;
@@ -63,8 +62,7 @@ final class BeyondTolerance {
     Set<String> unreadable = unreadable();
     log(unreadable.size() + " files are temporarily unreadable");
     requireSubset("The masters report unavailable files as lost", Set.of(), namedAsLost());
-    requireSubset(
-        "fsck reports unavailable files as lost", Set.of(), lost(health.fsck(new ArrayList<>())));
+    requireSubset("fsck reports unavailable files as lost", Set.of(), lost(health.fsck()));
     cluster.start();
     health.awaitFullRedundancy(workload::requireNoViolation);
     workload.verify();
@@ -88,7 +86,7 @@ final class BeyondTolerance {
     Set<String> unreadable = unreadable();
     List<String> named = namedAsLost();
     log(unreadable.size() + " files are lost; reported by the masters: " + named.size());
-    Set<String> found = lost(health.fsck(new ArrayList<>()));
+    Set<String> found = lost(health.fsck());
     requireSubset("Lost but not found by fsck", found, unreadable);
     requireSubset("Reported as lost by the masters, but not by fsck", found, named);
     if (named.size() < LISTED) {
@@ -109,8 +107,8 @@ final class BeyondTolerance {
   }
 
   /** Returns all lost paths; the masters list at most {@link #LISTED}. */
-  private static Set<String> lost(FsckReport report) {
-    return report.problems().stream()
+  private static Set<String> lost(List<Problem> problems) {
+    return problems.stream()
         .filter(p -> p.kind() == Problem.Kind.LOST)
         .map(Problem::path)
         .collect(Collectors.toCollection(TreeSet::new));

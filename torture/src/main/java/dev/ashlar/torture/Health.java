@@ -5,7 +5,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.WaitHealthyCommand;
 import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.Fsck;
-import dev.ashlar.cli.fsck.FsckReport;
+import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -89,7 +89,7 @@ final class Health {
    * is repeated, also because concurrent writes may change a file under it.
    */
   void awaitClean(Runnable check) {
-    List<String> problems = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>();
     try {
       Await.until(
           "fsck --verify is clean",
@@ -98,18 +98,26 @@ final class Health {
           () -> {
             check.run();
             problems.clear();
-            return fsck(problems).clean();
+            problems.addAll(fsck());
+            return problems.isEmpty();
           });
     } catch (AssertionError e) {
-      e.addSuppressed(new AssertionError(String.join("\n", problems)));
+      e.addSuppressed(
+          new AssertionError(String.join("\n", problems.stream().map(Problem::toString).toList())));
       throw e;
     }
   }
 
-  FsckReport fsck(List<String> problems) throws Exception {
+  /**
+   * Runs {@code fsck --verify} and returns its problems: every loss, and a bounded number of
+   * others.
+   */
+  List<Problem> fsck() throws Exception {
     try (ClusterFsck cluster = new ClusterFsck(files.get());
-        Progress progress = Progress.start("fsck", terminal)) {
-      return new Fsck(cluster, progress, p -> problems.add(p.toString())).run("/", null, true);
+        Progress progress = Progress.start("fsck", terminal);
+        Fsck fsck = new Fsck(cluster, progress, _ -> {})) {
+      // The report reads its problems from the scratch space, which is closed with the Fsck.
+      return List.copyOf(fsck.run("/", null, true).problems());
     }
   }
 
