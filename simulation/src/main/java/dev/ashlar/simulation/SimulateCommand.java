@@ -79,8 +79,11 @@ public final class SimulateCommand implements CliCommand {
       long begun = System.nanoTime();
       long simulated = 0;
       int broken = 0;
-      for (int i = 0; i < seeds; i++) {
-        Simulation.Outcome o = Simulation.run(Plan.of(first + i, rounds), verbose ? out : null);
+      int completed = 0;
+      while (completed < seeds) {
+        Simulation.Outcome o =
+            Simulation.run(Plan.of(first + completed, rounds), verbose ? out : null);
+        completed++;
         simulated += o.simulatedNs();
         out.println(o.line());
         if (o.violation() != null) {
@@ -96,7 +99,7 @@ public final class SimulateCommand implements CliCommand {
       out.printf(
           Locale.ROOT,
           "%d seeds, %d broken; %.1f simulated hours in %.1f minutes: %.1f per minute%n",
-          seeds,
+          completed,
           broken,
           simulated / 3.6e12,
           minutes,
