@@ -37,7 +37,14 @@ final class ContentVerifier {
   /** Starts to verify a chunk, blocking while too many are in progress. */
   void start(ChunkUse use, ChunkPlace chunk) throws IOException {
     progress.expect(0, chunk.storedLength());
-    tasks.start(use.path() + ", chunk " + use.index(), () -> verify(use, chunk));
+    tasks.start(
+        use.path() + ", chunk " + use.index(),
+        () -> {
+          verify(use, chunk);
+          // Report the expected amount, even if the chunk has changed or was deleted since the
+          // scan.
+          progress.bytes(chunk.storedLength());
+        });
   }
 
   void join() throws IOException {
@@ -78,6 +85,5 @@ final class ContentVerifier {
     }
     chunks.incrementAndGet();
     bytes.addAndGet(length);
-    progress.bytes(chunk.validLength());
   }
 }

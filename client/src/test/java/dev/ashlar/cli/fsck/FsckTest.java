@@ -385,6 +385,19 @@ class FsckTest {
     assertTrue(run("/f3", i -> i == 3, true).clean(), told::toString);
   }
 
+  @Test
+  void progressIsCompleteEvenIfAChunkIsDeletedMeanwhile() throws IOException {
+    cluster.beforeVerifying(() -> {
+      cluster.files.remove(3L);
+      cluster.disk(0).remove(new BlockKey(3, 1, 0));
+    });
+    try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal());
+        Fsck fsck = new Fsck(cluster, progress, told::add)) {
+      assertEquals(0, fsck.run("/f3", i -> i == 3, true).verifiedChunks());
+      assertEquals(FakeFsckCluster.LENGTH, progress.doneBytes());
+    }
+  }
+
   /** Its other blocks may be damaged: nobody has read them. */
   @Test
   void aChunkWhoseBlockStaysAwayIsNotVerified() throws IOException {
