@@ -133,7 +133,7 @@ public final class LmdbFile implements AutoCloseable {
           }
           String name = new String(key, StandardCharsets.UTF_8);
           walk(
-              Tree.at(little(value), 0),
+              Tree.at(littleEndian(value), 0),
               (k, v, nested) -> {
                 if (nested) {
                   throw new Damaged("a table lies among the entries of " + name + " in " + file);
@@ -146,7 +146,7 @@ public final class LmdbFile implements AutoCloseable {
 
   /** A list of free pages: a count, then page numbers. None of them may be in use. */
   private void freed(byte[] key, byte[] value, boolean table) throws IOException {
-    ByteBuffer list = little(value);
+    ByteBuffer list = littleEndian(value);
     if (table || value.length < 8 || list.getLong(0) != value.length / 8 - 1) {
       throw new Damaged("a list of free pages of " + file + " does not fit its length");
     }
@@ -173,12 +173,14 @@ public final class LmdbFile implements AutoCloseable {
     requireMeta(first, 0);
     requireMeta(second, 1);
     int txnAt = HEADER + 24 + 2 * DB_BYTES + 8;
-    long one = first.getLong(txnAt);
-    long two = second.getLong(txnAt);
-    if (one != two && Math.abs(one - two) > 1 || one < 0 || two < 0) {
+    long firstTxn = first.getLong(txnAt);
+    long secondTxn = second.getLong(txnAt);
+    if (firstTxn != secondTxn && Math.abs(firstTxn - secondTxn) > 1
+        || firstTxn < 0
+        || secondTxn < 0) {
       throw new Damaged("the first pages of " + file + " do not belong together");
     }
-    return two > one ? second : first;
+    return secondTxn > firstTxn ? second : first;
   }
 
   private void requireMeta(ByteBuffer meta, int number) throws IOException {
@@ -319,7 +321,7 @@ public final class LmdbFile implements AutoCloseable {
 
     private int compare(byte[] a, byte[] b) {
       if ((tree.flags & INTEGER_KEY) != 0 && a.length == 8 && b.length == 8) {
-        return Long.compareUnsigned(little(a).getLong(0), little(b).getLong(0));
+        return Long.compareUnsigned(littleEndian(a).getLong(0), littleEndian(b).getLong(0));
       }
       return Arrays.compareUnsigned(a, b);
     }
@@ -377,7 +379,7 @@ public final class LmdbFile implements AutoCloseable {
     return buffer.flip();
   }
 
-  private static ByteBuffer little(byte[] bytes) {
+  private static ByteBuffer littleEndian(byte[] bytes) {
     return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 

@@ -165,8 +165,8 @@ public final class BackupFile {
     return (int) crc.getValue();
   }
 
-  private static AshlarException damaged(Path file, String why) {
+  private static AshlarException damaged(Path file, String reason) {
     return new AshlarException(
-        ErrorCode.CORRUPT, "The backup " + file + " is damaged: " + why + ". Use another copy");
+        ErrorCode.CORRUPT, "The backup " + file + " is damaged: " + reason + ". Use another copy");
   }
 }

@@ -56,8 +56,8 @@ public final class ScrubCoordinator {
   }
 
   /** To be called after a read barrier. */
-  public ScrubReply answer(ScrubRequest asked, ReadTxn txn, Tokens tokens) {
-    return switch (asked) {
+  public ScrubReply answer(ScrubRequest query, ReadTxn txn, Tokens tokens) {
+    return switch (query) {
       case ScrubRequest.Start _ -> {
         request.updateAndGet(last -> Math.max(last + 1, wallMs.getAsLong()));
         yield status(Topology.load(txn));
@@ -65,13 +65,13 @@ public final class ScrubCoordinator {
       case ScrubRequest.GetProgress _ -> status(Topology.load(txn));
       case ScrubRequest.Locate locate -> locate(locate, new Tables(txn), tokens);
       case ScrubRequest.CorrectParity _ ->
-          throw new IllegalArgumentException("Not a query: " + asked);
+          throw new IllegalArgumentException("Not a query: " + query);
     };
   }
 
-  private ScrubReply locate(ScrubRequest.Locate asked, Tables tables, Tokens tokens) {
-    GroupRow group = tables.group(asked.group());
-    ChunkRow row = tables.chunkById(asked.group(), asked.chunk());
+  private ScrubReply locate(ScrubRequest.Locate query, Tables tables, Tokens tokens) {
+    GroupRow group = tables.group(query.group());
+    ChunkRow row = tables.chunkById(query.group(), query.chunk());
     // Chunk servers recognize background reads by a token for any chunk.
     Tokens background =
         (_, _, rights, _, _) -> tokens.issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, rights, 0, 0);

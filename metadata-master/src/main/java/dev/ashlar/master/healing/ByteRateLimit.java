@@ -7,7 +7,7 @@ package dev.ashlar.master.healing;
 public final class ByteRateLimit {
   private final long bytesPerSecond;
   private double tokens;
-  private long filledNs;
+  private long lastRefillNs;
 
   /**
    * @param bytesPerSecond 0 for no limit
@@ -15,13 +15,14 @@ public final class ByteRateLimit {
   public ByteRateLimit(long bytesPerSecond, long nowNs) {
     this.bytesPerSecond = bytesPerSecond;
     tokens = (double) bytesPerSecond;
-    filledNs = nowNs;
+    lastRefillNs = nowNs;
   }
 
   /** Whether another request may start now. */
   public boolean allows(long nowNs) {
-    tokens = Math.min((double) bytesPerSecond, tokens + (nowNs - filledNs) * 1e-9 * bytesPerSecond);
-    filledNs = nowNs;
+    tokens =
+        Math.min((double) bytesPerSecond, tokens + (nowNs - lastRefillNs) * 1e-9 * bytesPerSecond);
+    lastRefillNs = nowNs;
     return bytesPerSecond <= 0 || tokens > 0;
   }
 

@@ -16,7 +16,7 @@ import dev.ashlar.protocol.BlockLayout;
  * @param available stored blocks that can be read now
  * @param left the number of blocks usable for decoding: available ones and empty ones
  * @param needed blocks that need a rebuild
- * @param doable needed blocks that can be rebuilt now
+ * @param rebuildable needed blocks that can be rebuilt now
  * @param urgent blocks on unavailable disks that must be replaced at once, because the chunk has no
  *     redundancy left
  * @param kept blocks whose replacement disk must not be dropped, because the chunk may depend on it
@@ -27,7 +27,7 @@ public record ChunkHealth(
     long available,
     int left,
     long needed,
-    long doable,
+    long rebuildable,
     long urgent,
     long kept) {
 
@@ -42,10 +42,10 @@ public record ChunkHealth(
               : 0;
     }
     int left = Long.bitCount(available | absent);
-    long doubtful = left < g.policy.k() ? doubtful(row, g, stored & ~available) : 0;
+    long partlyReadable = left < g.policy.k() ? partlyReadable(row, g, stored & ~available) : 0;
     boolean last = left == g.policy.k() && g.policy.m() > 0;
     long needed = 0;
-    long doable = 0;
+    long rebuildable = 0;
     long urgent = 0;
     long kept = 0;
     for (int i = 0; i < g.policy.width(); i++) {
@@ -54,24 +54,24 @@ public record ChunkHealth(
       }
       long bit = Chunks.bit(i);
       needed |= needs(row, g, i, last) ? bit : 0;
-      int sources = others(left, available, i) + Long.bitCount(doubtful & ~bit);
+      int sources = usableOthers(left, available, i) + Long.bitCount(partlyReadable & ~bit);
       // A readable block on the wrong disk is copied if it cannot be decoded from the others.
-      boolean makeable = Chunks.has(available, i) || sources >= g.policy.k();
-      doable |= makeable && canRebuild(row, g, i, last) ? bit : 0;
+      boolean hasSources = Chunks.has(available, i) || sources >= g.policy.k();
+      rebuildable |= hasSources && canRebuild(row, g, i, last) ? bit : 0;
       urgent |=
           last && !Chunks.has(available, i) && !g.absentForMaintenance(g.group.target(i)) ? bit : 0;
       // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#spare.
-      boolean onlyThere =
+      boolean onlyOnReplacement =
           Chunks.has(row.onReplacement(), i)
               && !onMember(row, g, i)
               && g.replacement(i) != Health.LOST;
-      kept |= onlyThere && others(left, available, i) < g.policy.k() ? bit : 0;
+      kept |= onlyOnReplacement && usableOthers(left, available, i) < g.policy.k() ? bit : 0;
     }
-    return new ChunkHealth(row, stored, available, left, needed, doable, urgent, kept);
+    return new ChunkHealth(row, stored, available, left, needed, rebuildable, urgent, kept);
   }
 
   /** Returns the number of usable blocks other than block i, which a rebuild prefers as sources. */
-  private static int others(int left, long available, int i) {
+  private static int usableOthers(int left, long available, int i) {
     return left - (Chunks.has(available, i) ? 1 : 0);
   }
 
@@ -79,12 +79,12 @@ public record ChunkHealth(
    * Returns those of the given blocks that are recorded as missing but may still be partly
    * readable. Damage is usually limited to one slice, and other blocks are intact at that offset.
    */
-  private static long doubtful(ChunkRow row, GroupHealth g, long blocks) {
-    long doubtful = 0;
+  private static long partlyReadable(ChunkRow row, GroupHealth g, long blocks) {
+    long partlyReadable = 0;
     for (int i = 0; i < g.policy.width(); i++) {
-      doubtful |= Chunks.has(blocks, i) && g.unverifiedCopy(row, i) != 0 ? Chunks.bit(i) : 0;
+      partlyReadable |= Chunks.has(blocks, i) && g.unverifiedCopy(row, i) != 0 ? Chunks.bit(i) : 0;
     }
-    return doubtful;
+    return partlyReadable;
   }
 
   private static boolean onMember(ChunkRow row, GroupHealth g, int i) {
@@ -140,10 +140,10 @@ public record ChunkHealth(
   boolean lost(GroupHealth g) {
     int silent = 0;
     for (int i = 0; i < g.policy.width(); i++) {
-      boolean there =
+      boolean mayExist =
           !Chunks.has(row.missing(), i) && g.member(i) != Health.LOST
               || Chunks.has(row.onReplacement(), i) && g.replacement(i) != Health.LOST;
-      silent += there && Chunks.has(stored & ~available, i) ? 1 : 0;
+      silent += mayExist && Chunks.has(stored & ~available, i) ? 1 : 0;
     }
     return left + silent < g.policy.k();
   }
@@ -155,16 +155,16 @@ public record ChunkHealth(
   /**
    * Creates the task that rebuilds one block.
    *
-   * @param turn see {@link GroupHealth#oldCopy}
+   * @param rotation see {@link GroupHealth#oldCopy}
    */
-  RebuildTask task(GroupHealth g, int index, long turn, Purpose ofSlot) {
+  RebuildTask task(GroupHealth g, int index, long rotation, Purpose slotPurpose) {
     long[] sources = new long[g.policy.width()];
     for (int i = 0; i < sources.length; i++) {
       if (Chunks.has(available, i)) {
         sources[i] = onMember(row, g, i) ? g.group.members()[i] : g.group.replacements()[i];
       } else if ((!decodable(g) || i == index) && Chunks.has(stored, i)) {
         sources[i] =
-            i == index && !decodable(g) ? g.oldCopy(row, i, turn) : g.unverifiedCopy(row, i);
+            i == index && !decodable(g) ? g.oldCopy(row, i, rotation) : g.unverifiedCopy(row, i);
       }
     }
     return new RebuildTask(
@@ -178,11 +178,11 @@ public record ChunkHealth(
         row.roots(),
         left,
         BlockLayout.blockLength(g.policy, row.storedLength(), index),
-        purpose(index, ofSlot));
+        purpose(index, slotPurpose));
   }
 
   /** An unavailable block is rebuilt, whatever the reason for moving its slot. */
-  Purpose purpose(int index, Purpose ofSlot) {
-    return Chunks.has(available, index) ? ofSlot : Purpose.REBUILD;
+  Purpose purpose(int index, Purpose slotPurpose) {
+    return Chunks.has(available, index) ? slotPurpose : Purpose.REBUILD;
   }
 }

@@ -112,8 +112,8 @@ public final class GroupHealth {
    * missing, or 0 if there is none.
    */
   long unverifiedCopy(ChunkRow row, int index) {
-    long astray = misplacedCopy(row, index);
-    return astray == 0 && member(index).readable() ? group.members()[index] : astray;
+    long misplaced = misplacedCopy(row, index);
+    return misplaced == 0 && member(index).readable() ? group.members()[index] : misplaced;
   }
 
   /**
@@ -121,9 +121,9 @@ public final class GroupHealth {
    * none. During a replacement there can be several candidates, and it is unknown which has the
    * copy.
    *
-   * @param turn selects the candidate, so that retries rotate through them
+   * @param rotation selects the candidate, so that retries rotate through them
    */
-  long oldCopy(ChunkRow row, int index, long turn) {
+  long oldCopy(ChunkRow row, int index, long rotation) {
     long[] disks =
         LongStream.of(
                 misplacedCopy(row, index),
@@ -131,7 +131,7 @@ public final class GroupHealth {
                 replacement(index).readable() ? group.replacements()[index] : 0)
             .filter(d -> d != 0)
             .toArray();
-    return disks.length == 0 ? 0 : disks[Math.floorMod(turn, disks.length)];
+    return disks.length == 0 ? 0 : disks[Math.floorMod(rotation, disks.length)];
   }
 
   /** Returns the number of slots whose member or replacement is readable. */

@@ -48,16 +48,16 @@ final class GroupPlan {
   List<LogCommand> commands() {
     for (int i = 0; i < g.policy.width(); i++) {
       switch (g.state(i)) {
-        case NONE -> withoutReplacement(i);
-        case STAND_IN -> standingIn(i);
-        case MOVING -> moving(i);
-        case RETURNING -> returning(i);
+        case NONE -> planWithoutReplacement(i);
+        case STAND_IN -> planStandIn(i);
+        case MOVING -> planMoving(i);
+        case RETURNING -> planReturning(i);
       }
     }
     return commands;
   }
 
-  private void withoutReplacement(int i) {
+  private void planWithoutReplacement(int i) {
     if (mustReplace(i)) {
       start(i, afterAbsence(i));
     } else if (mustMove(i)) {
@@ -65,7 +65,7 @@ final class GroupPlan {
     }
   }
 
-  private void standingIn(int i) {
+  private void planStandIn(int i) {
     if (g.member(i).readable()) {
       if (memberComplete(i) || !replacementComplete(i) || memberPreferred(i)) {
         cancel(i);
@@ -77,32 +77,34 @@ final class GroupPlan {
       if (g.member(i).gone() || !memberPreferred(i)) {
         finish(i);
       }
-    } else if (useless(i) && mayDrop(i)) {
+    } else if (hasBetterReplacement(i) && mayDrop(i)) {
       drop(i);
-      withoutReplacement(i);
+      planWithoutReplacement(i);
     } else if (g.member(i) == Health.LOST) {
       enter(i, ReplacementState.MOVING, row.replacements()[i]);
     }
   }
 
-  private void moving(int i) {
+  private void planMoving(int i) {
     boolean voluntary = scan.purpose(i) != Purpose.REBUILD;
     if (replacementComplete(i)) {
       // A writer's blocks on the old member would not count in its commit.
       if (!voluntary || !beingWritten.test(row.members()[i])) {
         finish(i);
       }
-    } else if (voluntary && (full(i) || useless(i)) && (memberComplete(i) || g.memberWritable(i))) {
+    } else if (voluntary
+        && (full(i) || hasBetterReplacement(i))
+        && (memberComplete(i) || g.memberWritable(i))) {
       enter(i, ReplacementState.STAND_IN, row.replacements()[i]);
-    } else if (useless(i) && mayDrop(i)) {
+    } else if (hasBetterReplacement(i) && mayDrop(i)) {
       drop(i);
       start(i, ReplacementState.MOVING); // at once, or a failed member would regain its place
-    } else if (g.memberWritable(i) && full(i) && !useless(i)) {
+    } else if (g.memberWritable(i) && full(i) && !hasBetterReplacement(i)) {
       enter(i, ReplacementState.STAND_IN, row.replacements()[i]); // no disk can take everything
     }
   }
 
-  private void returning(int i) {
+  private void planReturning(int i) {
     if (g.member(i).readable() && memberComplete(i)) {
       cancel(i);
     } else if (mustReplace(i)) {
@@ -155,14 +157,14 @@ final class GroupPlan {
    * disk with space for everything, or two nearly full disks would be filled in turn. A silent one
    * is kept if it already has most of the blocks.
    */
-  private boolean useless(int i) {
+  private boolean hasBetterReplacement(int i) {
     if (!g.replacement(i).readable()) {
       return g.replacement(i).gone()
           || urgent(i)
               && 2 * g.counts.replaced()[i] < g.counts.stored()[i]
               && placement.replacement(row, i, 0).isPresent();
     }
-    return full(i) && spaciousDisk(i).isPresent();
+    return full(i) && diskWithSpace(i).isPresent();
   }
 
   /**
@@ -177,18 +179,18 @@ final class GroupPlan {
             && (!Chunks.has(scan.kept(), i)
                 || g.replacement(i).gone()
                     && Chunks.has(scan.repairable(), i)
-                    && spaciousDisk(i).isPresent());
+                    && diskWithSpace(i).isPresent());
   }
 
-  private OptionalLong spaciousDisk(int i) {
+  private OptionalLong diskWithSpace(int i) {
     return placement.replacement(
         row, i, g.counts.bytes() / g.policy.k() + Placement.MIN_FREE_BYTES);
   }
 
   private void start(int i, ReplacementState state) {
-    OptionalLong spacious = spaciousDisk(i);
+    OptionalLong withSpace = diskWithSpace(i);
     OptionalLong disk =
-        spacious.isPresent() || !mustReplace(i) ? spacious : placement.replacement(row, i, 0);
+        withSpace.isPresent() || !mustReplace(i) ? withSpace : placement.replacement(row, i, 0);
     if (disk.isPresent()) {
       placement.reserve(row, i, disk.getAsLong());
       enter(i, state, disk.getAsLong());

@@ -72,7 +72,7 @@ final class GroupScan {
 
   /** Whether blocks of a slot can be copied now, as far as is known. */
   boolean progressing(int index) {
-    return !complete || Chunks.has(last.doable, index);
+    return !complete || Chunks.has(last.rebuildable, index);
   }
 
   boolean complete() {
@@ -121,7 +121,7 @@ final class GroupScan {
     }
     current.add(t, h, g, purposes);
     for (int i = 0; i < g.policy.width(); i++) {
-      if (Chunks.has(h.doable(), i)) {
+      if (Chunks.has(h.rebuildable(), i)) {
         found.accept(h.task(g, i, 0, purpose(i)));
       }
     }

@@ -25,9 +25,9 @@ public final class HealingLog {
   private final Set<Long> announcedDisks = new HashSet<>();
   private final Activity rebuild = new Activity("Rebuild");
   private final Activity moves = new Activity("Data movement");
-  private List<Stall.Reason> stalled = List.of();
-  private long lost;
-  private boolean unavailable;
+  private List<Stall.Reason> loggedStalls = List.of();
+  private long loggedLostChunks;
+  private boolean loggedUnavailable;
 
   /**
    * @param rebuiltBlocks blocks that this leader has rebuilt so far
@@ -50,9 +50,9 @@ public final class HealingLog {
         nowNs);
     moves.update(true, plan.movement().pendingBlocks(), movedBlocks, nowNs);
     stalls.stream()
-        .filter(s -> !stalled.contains(s.reason()))
+        .filter(s -> !loggedStalls.contains(s.reason()))
         .forEach(s -> LOG.warn("{}. {}", s.message(), s.reason().remedy()));
-    stalled = stalls.stream().map(Stall::reason).toList();
+    loggedStalls = stalls.stream().map(Stall::reason).toList();
   }
 
   private void announceDisks(HealingPlanner.Plan plan, Topology topology, ClusterView view) {
@@ -79,25 +79,25 @@ public final class HealingLog {
 
   private void announceLoss(HealingPlanner.Plan plan) {
     HealingPlanner.Totals totals = plan.totals();
-    if (totals.lost() > lost) {
+    if (totals.lost() > loggedLostChunks) {
       LOG.error(
           "Data loss: {} of {} chunks have too few blocks left. Keep the failed disks; 'ashlar fsck' lists the affected files",
           totals.lost(),
           totals.chunks());
-      lost = totals.lost();
-    } else if (totals.lost() == 0 && lost > 0) {
+      loggedLostChunks = totals.lost();
+    } else if (totals.lost() == 0 && loggedLostChunks > 0) {
       LOG.info("All lost chunks have been recovered or deleted");
-      lost = 0;
+      loggedLostChunks = 0;
     }
-    if (plan.settled() && totals.away() > 0 && !unavailable) {
+    if (plan.settled() && totals.away() > 0 && !loggedUnavailable) {
       LOG.error(
           "Data unavailable: {} of {} chunks cannot be read until servers return",
           totals.away(),
           totals.chunks());
-      unavailable = true;
-    } else if (totals.away() + totals.lost() == 0 && unavailable) {
+      loggedUnavailable = true;
+    } else if (totals.away() + totals.lost() == 0 && loggedUnavailable) {
       LOG.info("All chunks are readable again");
-      unavailable = false;
+      loggedUnavailable = false;
     }
   }
 
@@ -105,7 +105,7 @@ public final class HealingLog {
     private final String name;
     private boolean active;
     private long startNs;
-    private long busyNs;
+    private long lastBusyNs;
     private long doneBefore;
 
     Activity(String name) {
@@ -114,18 +114,18 @@ public final class HealingLog {
 
     void update(boolean mayStart, long pending, long done, long nowNs) {
       if (pending > 0) {
-        busyNs = nowNs;
+        lastBusyNs = nowNs;
         if (!active && mayStart) {
           active = true;
           startNs = nowNs;
           LOG.info("{} started: {} blocks pending", name, pending);
         }
-      } else if (active && nowNs - busyNs >= IDLE_NS) {
+      } else if (active && nowNs - lastBusyNs >= IDLE_NS) {
         LOG.info(
             "{} finished: {} blocks written in {} s",
             name,
             done - doneBefore,
-            Math.ceilDiv(busyNs - startNs, 1_000_000_000L));
+            Math.ceilDiv(lastBusyNs - startNs, 1_000_000_000L));
         active = false;
         doneBefore = done;
       }

@@ -146,16 +146,17 @@ public final class HealingPlanner {
    * Runs one planning round.
    *
    * @param topology from the same transaction, or slightly older
-   * @param waits whether a block is already being rebuilt or is backing off after a failure
-   * @param room reserves a task slot for a target disk; if it returns true, the task is in the plan
+   * @param isBusy whether a block is already being rebuilt or is backing off after a failure
+   * @param reserveSlot reserves a task slot for a target disk; if it returns true, the task is in
+   *     the plan
    * @param nowNs any monotonic clock
    */
   public Plan plan(
       ReadTxn txn,
       Topology topology,
       ClusterView view,
-      Predicate<RebuildTask> waits,
-      LongPredicate room,
+      Predicate<RebuildTask> isBusy,
+      LongPredicate reserveSlot,
       long nowNs) {
     if (!planned) {
       planned = true;
@@ -164,15 +165,15 @@ public final class HealingPlanner {
     boolean settled = nowNs - firstNs >= GRACE_NS;
     Tables t = new Tables(txn);
     Placement placement = new Placement(topology, view);
-    List<GroupHealth> troubled = groupsNeedingHealing(topology, view, placement, nowNs);
+    List<GroupHealth> degraded = groupsNeedingHealing(topology, view, placement, nowNs);
     // Separate budgets, so that moves never delay the search for blocks to rebuild.
-    scan(t, troubled.stream().filter(g -> !onlyMoving(g)).toList(), nowNs);
-    scan(t, troubled.stream().filter(this::onlyMoving).toList(), nowNs);
+    scan(t, degraded.stream().filter(g -> !onlyMoving(g)).toList(), nowNs);
+    scan(t, degraded.stream().filter(this::onlyMoving).toList(), nowNs);
     OpenWrites writes = new OpenWrites(t);
     List<LogCommand> commands = new ArrayList<>();
     Set<Long> changing = new HashSet<>();
     StallFinder stalls = new StallFinder(topology, view, placement);
-    for (GroupHealth g : troubled) {
+    for (GroupHealth g : degraded) {
       if (commands.size() >= limits.commandsPerCall) {
         break;
       }
@@ -186,18 +187,19 @@ public final class HealingPlanner {
       }
     }
     Function<RebuildTask, @Nullable RebuildTask> refresh =
-        found -> waits.test(found) ? null : refreshed(t, topology, view, found, nowNs >> 30);
+        found -> isBusy.test(found) ? null : refreshed(t, topology, view, found, nowNs >> 30);
     List<RebuildTask> tasks =
-        new ArrayList<>(backlog.take(refresh, task -> room.test(task.disk())));
+        new ArrayList<>(backlog.take(refresh, task -> reserveSlot.test(task.disk())));
     boolean rebuilding = !tasks.isEmpty();
-    tasks.addAll(backgroundBacklog.take(refresh, task -> admit(task, topology, room, nowNs)));
-    boolean allHeard =
+    tasks.addAll(
+        backgroundBacklog.take(refresh, task -> admit(task, topology, reserveSlot, nowNs)));
+    boolean allReported =
         topology.disks().keySet().stream().noneMatch(d -> view.disk(d).health() == Health.SUSPECT);
-    if ((settled || allHeard)
+    if ((settled || allReported)
         && commands.size() < limits.commandsPerCall
         && movesDue(topology, view, nowNs)) {
       moves =
-          new MovePlanner(placement, incoming(troubled), limits.commandsPerCall)
+          new MovePlanner(placement, incoming(degraded), limits.commandsPerCall)
               .plan(changing, settings.rebalance() && !rebuilding);
       commands.addAll(moves.commands());
     }
@@ -205,15 +207,16 @@ public final class HealingPlanner {
   }
 
   /** Applies the rebalancing rate of the receiving server. */
-  private boolean admit(RebuildTask task, Topology topology, LongPredicate room, long nowNs) {
+  private boolean admit(
+      RebuildTask task, Topology topology, LongPredicate reserveSlot, long nowNs) {
     if (task.purpose() != Purpose.BALANCE) {
-      return room.test(task.disk());
+      return reserveSlot.test(task.disk());
     }
     ByteRateLimit limit =
         balanceLimits.computeIfAbsent(
             topology.host(task.disk()),
             _ -> new ByteRateLimit(settings.rebalanceBytesPerSecond(), nowNs));
-    if (!limit.allows(nowNs) || !room.test(task.disk())) {
+    if (!limit.allows(nowNs) || !reserveSlot.test(task.disk())) {
       return false;
     }
     limit.consume(task.bytes());
@@ -239,9 +242,9 @@ public final class HealingPlanner {
   /**
    * Slots being copied, by target disk. Replacements that cannot progress do not hold up others.
    */
-  private Map<Long, Integer> incoming(List<GroupHealth> troubled) {
+  private Map<Long, Integer> incoming(List<GroupHealth> degraded) {
     Map<Long, Integer> incoming = new HashMap<>();
-    for (GroupHealth g : troubled) {
+    for (GroupHealth g : degraded) {
       for (int i = 0; i < g.policy.width(); i++) {
         if (g.replacing(i) && scanOf(g).progressing(i)) {
           incoming.merge(g.group.target(i), 1, Integer::sum);
@@ -285,11 +288,11 @@ public final class HealingPlanner {
   /** Returns the groups that need healing, the most endangered first. */
   private List<GroupHealth> groupsNeedingHealing(
       Topology topology, ClusterView view, Placement placement, long nowNs) {
-    List<GroupHealth> troubled = new ArrayList<>();
+    List<GroupHealth> degraded = new ArrayList<>();
     for (GroupRow row : topology.groups().values()) {
       GroupHealth g = new GroupHealth(row, topology.countsOf(row), view, topology::inMaintenance);
       if (g.needsHealing()) {
-        troubled.add(g);
+        degraded.add(g);
         scans
             .computeIfAbsent(row.id(), id -> new GroupScan(nowNs))
             .observe(
@@ -303,14 +306,14 @@ public final class HealingPlanner {
       }
     }
     failedDisks.retainAll(
-        troubled.stream()
+        degraded.stream()
             .flatMap(g ->
                 IntStream.range(0, g.policy.width())
                     .filter(i -> g.replacing(i) || g.member(i) == Health.LOST)
                     .mapToObj(i -> g.group.members()[i]))
             .collect(Collectors.toSet()));
-    troubled.sort(Comparator.comparingInt(g -> g.usable() - g.policy.k()));
-    return troubled;
+    degraded.sort(Comparator.comparingInt(g -> g.usable() - g.policy.k()));
+    return degraded;
   }
 
   /**
@@ -318,9 +321,9 @@ public final class HealingPlanner {
    * those whose last scan is oldest. An endangered group that cannot be repaired therefore does not
    * starve the others.
    */
-  private void scan(Tables t, List<GroupHealth> troubled, long nowNs) {
+  private void scan(Tables t, List<GroupHealth> degraded, long nowNs) {
     int rows = limits.rowsPerCall;
-    List<GroupHealth> order = new ArrayList<>(troubled);
+    List<GroupHealth> order = new ArrayList<>(degraded);
     order.sort(Comparator.comparingLong(g -> scanOf(g).finishedNs()));
     for (GroupHealth g : order) {
       GroupScan s = scanOf(g);
@@ -340,7 +343,7 @@ public final class HealingPlanner {
 
   /** Recomputes a queued task from the current state. Returns null if it is no longer needed. */
   private static @Nullable RebuildTask refreshed(
-      Tables t, Topology topology, ClusterView view, RebuildTask found, long turn) {
+      Tables t, Topology topology, ClusterView view, RebuildTask found, long rotation) {
     ChunkRow row = t.chunkById(found.group(), found.block().chunk());
     if (row == null || row.version() != found.block().version()) {
       return null;
@@ -349,8 +352,8 @@ public final class HealingPlanner {
     GroupHealth g =
         new GroupHealth(group, Counts.none(group.members().length), view, topology::inMaintenance);
     ChunkHealth h = ChunkHealth.of(row, g);
-    return Chunks.has(h.doable(), found.block().index())
-        ? h.task(g, found.block().index(), turn, found.purpose())
+    return Chunks.has(h.rebuildable(), found.block().index())
+        ? h.task(g, found.block().index(), rotation, found.purpose())
         : null;
   }
 

@@ -82,19 +82,21 @@ final class RebuildQueue {
   /**
    * Removes and returns the tasks that can be dispatched now, in priority order.
    *
-   * @param now refreshes a task against the current state; returns null if it is no longer needed
-   * @param room whether the target can take the task; see {@link HealingPlanner#plan}
+   * @param refresh refreshes a task against the current state; returns null if it is no longer
+   *     needed
+   * @param reserveSlot reserves a slot for the task if its target has one; see {@link
+   *     HealingPlanner#plan}
    */
   List<RebuildTask> take(
-      Function<RebuildTask, @Nullable RebuildTask> now, Predicate<RebuildTask> room) {
+      Function<RebuildTask, @Nullable RebuildTask> refresh, Predicate<RebuildTask> reserveSlot) {
     List<RebuildTask> taken = new ArrayList<>();
     TreeMap<Rank, Long> heads = new TreeMap<>();
     queues.forEach((disk, queue) -> heads.put(queue.firstKey(), disk));
     while (!heads.isEmpty()) {
       long disk = heads.pollFirstEntry().getValue();
       RebuildTask found = queue(disk).firstEntry().getValue();
-      RebuildTask task = now.apply(found);
-      if (task != null && !room.test(task)) {
+      RebuildTask task = refresh.apply(found);
+      if (task != null && !reserveSlot.test(task)) {
         continue; // the target disk is busy, so skip the rest of its queue too
       }
       remove(found.block());

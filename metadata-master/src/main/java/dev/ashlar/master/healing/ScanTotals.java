@@ -29,8 +29,8 @@ final class ScanTotals {
   /** Union of {@link ChunkHealth#kept}. */
   long kept;
 
-  /** Union of {@link ChunkHealth#doable}. */
-  long doable;
+  /** Union of {@link ChunkHealth#rebuildable}. */
+  long rebuildable;
 
   /** Union of {@link ChunkHealth#needed} over the chunks that can be decoded. */
   long repairable;
@@ -45,7 +45,7 @@ final class ScanTotals {
   void add(Tables tables, ChunkHealth chunk, GroupHealth group, List<Purpose> purposes) {
     urgent |= chunk.urgent();
     kept |= chunk.kept();
-    doable |= chunk.doable();
+    rebuildable |= chunk.rebuildable();
     repairable |= chunk.decodable(group) ? chunk.needed() : 0;
     missingBlocks += Long.bitCount(chunk.stored() & ~chunk.available());
     for (int i = 0; i < group.policy.width(); i++) {
@@ -73,7 +73,7 @@ final class ScanTotals {
         purpose,
         BlockLayout.blockLength(group.policy, chunk.row().storedLength(), index),
         Long::sum);
-    if (!purpose.background() && !Chunks.has(chunk.doable(), index)) {
+    if (!purpose.background() && !Chunks.has(chunk.rebuildable(), index)) {
       if (chunk.decodable(group)) {
         withoutTarget.merge(index, 1L, Long::sum);
       } else {

@@ -126,14 +126,14 @@ public final class LossAnalysis {
         if (copies.decodable(group, readable.and(kept))) {
           continue;
         }
-        boolean already = !copies.decodable(group, readable);
+        boolean alreadyUnreadable = !copies.decodable(group, readable);
         long firstInode = chunk.chunk() == from.chunk() ? from.inode() : 0;
         for (long inode : catalog.files(chunk, firstInode, filesLeft + 1)) {
           if (filesLeft-- == 0) {
             return new RiskPage(
                 List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), inode));
           }
-          files.add(new RiskPage.File(catalog.path(inode), already));
+          files.add(new RiskPage.File(catalog.path(inode), alreadyUnreadable));
         }
         affected++;
       }

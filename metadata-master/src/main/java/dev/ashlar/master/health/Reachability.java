@@ -53,8 +53,8 @@ public final class Reachability {
     }
 
     long probeIntervalNs() {
-      boolean doubtful = witnesses.values().stream().anyMatch(witness -> witness.failures > 0);
-      return doubtful ? RETRY_INTERVAL_NS : PROBE_INTERVAL_NS;
+      boolean hasFailures = witnesses.values().stream().anyMatch(witness -> witness.failures > 0);
+      return hasFailures ? RETRY_INTERVAL_NS : PROBE_INTERVAL_NS;
     }
   }
 

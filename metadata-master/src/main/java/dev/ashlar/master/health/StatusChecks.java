@@ -266,7 +266,7 @@ public final class StatusChecks {
     return "Disk " + DiskName.of(disk.id(), disk.server(), disk.path());
   }
 
-  /** Returns the disk's error, without the server's own introduction of the disk. */
+  /** Returns the disk's error, without the prefix in which the server names the disk. */
   static String cause(Disk disk) {
     String error = disk.error().replaceFirst("^Disk " + DiskName.id(disk.id()) + " .*?: ", "");
     return error.isEmpty() ? "" : ": " + error;

@@ -97,14 +97,14 @@ public final class ClusterStatusBuilder {
     List<ClusterStatus.Master> rows = new ArrayList<>();
     for (Replicator.Member m : r.members()) {
       boolean me = m.name().equals(config.name());
-      boolean leads = m.name().equals(r.leader());
+      boolean isLeader = m.name().equals(r.leader());
       rows.add(
           new ClusterStatus.Master(
               m.name(),
               clients.getOrDefault(m.name(), me ? config.clientAddress() : ""),
               m.raftAddress(),
-              leads,
-              me || leads || reachable.contains(m.name()),
+              isLeader,
+              me || isLeader || reachable.contains(m.name()),
               me ? r.appliedIndex() : committed.getOrDefault(m.name(), -1L)));
     }
     return rows;

@@ -60,7 +60,7 @@ public final class HealthMonitor {
   private final LivenessTracker liveness;
   private final Supplier<ClusterStatus> status;
   private final long suspectAfterMs;
-  private final long beganNs;
+  private final long startNs;
   private final ClusterEventLog events;
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
@@ -75,8 +75,8 @@ public final class HealthMonitor {
     this.liveness = liveness;
     this.status = status;
     suspectAfterMs = timing.suspectAfter().toMillis();
-    beganNs = metadata.world().nanoTime();
-    loggedNs = beganNs;
+    startNs = metadata.world().nanoTime();
+    loggedNs = startNs;
     traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
@@ -161,7 +161,7 @@ public final class HealthMonitor {
   }
 
   private void requireWarm() throws AshlarException {
-    if (!warm && metadata.world().nanoTime() - beganNs < WARM_UP_NS) {
+    if (!warm && metadata.world().nanoTime() - startNs < WARM_UP_NS) {
       throw new AshlarException(ErrorCode.RETRY, "The new leader is waiting for heartbeats");
     }
   }

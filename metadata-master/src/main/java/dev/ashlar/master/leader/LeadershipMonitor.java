@@ -28,7 +28,7 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final MasterConfig config;
   private final MasterIdentity identity;
   private final Metadata metadata;
-  private final RpcSender toServers;
+  private final RpcSender serverSender;
   private final World world;
   private final World.Signal wakeUps;
   private final PauseDetector pauseDetector;
@@ -38,19 +38,19 @@ public final class LeadershipMonitor implements AutoCloseable {
   private volatile @Nullable Leader leader;
 
   public LeadershipMonitor(
-      MasterConfig config, MasterIdentity identity, Metadata metadata, RpcSender toServers) {
-    this.toServers = toServers;
+      MasterConfig config, MasterIdentity identity, Metadata metadata, RpcSender serverSender) {
+    this.serverSender = serverSender;
     this.config = config;
     this.identity = identity;
     this.metadata = metadata;
     world = metadata.world();
     wakeUps = world.signal();
     pauseDetector = new PauseDetector(world::nanoTime);
-    pauseThread = world.start(config.name() + "-pulse", this::beat);
+    pauseThread = world.start(config.name() + "-pulse", this::tickPauseDetector);
     thread = world.start(config.name() + "-duties", this::run);
   }
 
-  private void beat() {
+  private void tickPauseDetector() {
     try {
       while (running) {
         world.sleep(PauseDetector.TICK_NS);
@@ -70,19 +70,20 @@ public final class LeadershipMonitor implements AutoCloseable {
 
   private void run() {
     long next = world.nanoTime();
-    boolean poked = false; // stays set until the requested run has happened
+    boolean runRequested = false; // stays set until the requested run has happened
     while (running) {
       try {
-        poked |= wakeUps.await(TimeUnit.MILLISECONDS.toNanos(ROLE_POLL_MS));
+        runRequested |= wakeUps.await(TimeUnit.MILLISECONDS.toNanos(ROLE_POLL_MS));
         long now = world.nanoTime();
         if (followRole()) {
           next = now;
         }
         Leader l = leader;
         if (l != null
-            && (now - next >= 0 || poked && now - next >= MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS)) {
+            && (now - next >= 0
+                || runRequested && now - next >= MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS)) {
           next = now + DUTY_INTERVAL_NS;
-          poked = false;
+          runRequested = false;
           l.run();
         }
       } catch (InterruptedException e) {
@@ -102,14 +103,14 @@ public final class LeadershipMonitor implements AutoCloseable {
     Replicator r = metadata.replicator();
     Leader l = leader;
     long term = r.term();
-    boolean leads = r.isLeader();
-    if (l != null && (!leads || l.term() != term)) {
+    boolean isLeader = r.isLeader();
+    if (l != null && (!isLeader || l.term() != term)) {
       leader = null;
       LOG.info("Master {} is no longer the leader (term {})", config.name(), l.term());
     }
-    if (leads && leader == null) {
+    if (isLeader && leader == null) {
       leader =
-          new Leader(term, metadata, config, identity, pauseDetector, wakeUps::raise, toServers);
+          new Leader(term, metadata, config, identity, pauseDetector, wakeUps::raise, serverSender);
       LOG.info("Master {} became the leader in term {}", config.name(), term);
       return true;
     }

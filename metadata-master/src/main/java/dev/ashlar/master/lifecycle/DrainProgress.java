@@ -13,17 +13,17 @@ import org.jspecify.annotations.Nullable;
 /** The progress of drains, derived from the placement groups. */
 public final class DrainProgress {
   private final Topology topology;
-  private final Map<Long, String> blocked;
-  private final Map<Long, Long> blocks;
+  private final Map<Long, String> blockedReasons;
+  private final Map<Long, Long> blocksByDisk;
   private final Set<Long> inUse = new HashSet<>();
 
   /**
-   * @param blocked by disk, why its drain cannot continue
+   * @param blockedReasons by disk, why its drain cannot continue
    */
-  public DrainProgress(Topology topology, Map<Long, String> blocked) {
+  public DrainProgress(Topology topology, Map<Long, String> blockedReasons) {
     this.topology = topology;
-    this.blocked = blocked;
-    blocks = topology.blocksByDisk();
+    this.blockedReasons = blockedReasons;
+    blocksByDisk = topology.blocksByDisk();
     for (GroupRow group : topology.groups().values()) {
       for (int i = 0; i < group.members().length; i++) {
         if (topology.inUse(group) || group.replacements()[i] != 0) {
@@ -36,7 +36,7 @@ public final class DrainProgress {
 
   /** The blocks that are still on these disks. */
   public long blocks(Collection<Long> disks) {
-    return disks.stream().mapToLong(d -> blocks.getOrDefault(d, 0L)).sum();
+    return disks.stream().mapToLong(d -> blocksByDisk.getOrDefault(d, 0L)).sum();
   }
 
   /** Whether a placement group with data, or one that takes writes, still names the disk. */
@@ -61,7 +61,7 @@ public final class DrainProgress {
     String blockedBy =
         disks.stream()
             .filter(this::inUse)
-            .map(blocked::get)
+            .map(blockedReasons::get)
             .filter(Objects::nonNull)
             .findFirst()
             .orElse("");

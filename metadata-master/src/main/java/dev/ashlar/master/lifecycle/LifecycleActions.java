@@ -94,7 +94,6 @@ public final class LifecycleActions {
             + writeWarning(disks));
   }
 
-  /** Sends the server's reply back. */
   public Decision resumeServer(String name) throws AshlarException {
     boolean removed = lifecycle.server(name).removed();
     ServerModeRow mode = removed ? lifecycle.server(name) : presentServer(name);

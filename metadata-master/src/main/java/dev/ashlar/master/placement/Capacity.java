@@ -94,7 +94,7 @@ final class Capacity {
       return 0;
     }
     int width = Math.min(policy.width(), targets.size()); // writes continue while servers are away
-    Spread even = Spread.best(topology, targets, width);
+    Spread bestSpread = Spread.best(topology, targets, width);
     List<Long> remaining = new ArrayList<>(targets);
     remaining.removeIf(d -> pool(List.of(d)).takes(1) == 0);
     List<List<Long>> fullestHosts =
@@ -102,17 +102,17 @@ final class Capacity {
             .sorted(Comparator.comparingLong(host -> pool(host).takes(Long.MAX_VALUE)))
             .limit(width)
             .toList();
-    long most = 0;
+    long max = 0;
     for (List<Long> host : fullestHosts) {
       Spread spread = Spread.best(topology, remaining, width);
-      if (!spread.keepsToleranceOf(even, policy)
-          || pool(remaining).takes(Long.MAX_VALUE) / width <= most) {
+      if (!spread.keepsToleranceOf(bestSpread, policy)
+          || pool(remaining).takes(Long.MAX_VALUE) / width <= max) {
         break;
       }
-      most = Math.max(most, bytesPerPosition(remaining, width, spread));
+      max = Math.max(max, bytesPerPosition(remaining, width, spread));
       remaining.removeAll(Set.copyOf(host));
     }
-    return most * policy.k();
+    return max * policy.k();
   }
 
   /** Finds, by bisection, the most bytes that each of {@code width} block positions can grow by. */

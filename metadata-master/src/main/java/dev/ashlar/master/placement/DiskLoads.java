@@ -48,11 +48,11 @@ final class DiskLoads {
       DiskLoad disk = get(group.target(i));
       disk.slots.add(slot);
       change(disk, group.policy(), 1, slot.bytes());
-      long toCome =
+      long pendingBlocks =
           disk.id == group.members()[i]
               ? counts.missing()[i]
               : slot.blocks() - counts.replaced()[i];
-      disk.free -= slot.bytes() / Math.max(1, slot.blocks()) * toCome;
+      disk.free -= slot.bytes() / Math.max(1, slot.blocks()) * pendingBlocks;
     }
   }
 

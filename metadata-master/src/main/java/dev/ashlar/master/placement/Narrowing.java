@@ -42,10 +42,10 @@ public final class Narrowing {
     }
     int m = Math.min(policy.m(), disks.size() - 1);
     int widest = Math.min(policy.k(), disks.size() - m);
-    Spread usual = Spread.best(topology, topology.disks().keySet(), policy.width());
+    Spread normalSpread = Spread.best(topology, topology.disks().keySet(), policy.width());
     for (ToIntFunction<Spread> blocks :
         List.<ToIntFunction<Spread>>of(Spread::perDomain, Spread::perHost)) {
-      for (int k = widest; k >= 1 && blocks.applyAsInt(usual) <= policy.m(); k--) {
+      for (int k = widest; k >= 1 && blocks.applyAsInt(normalSpread) <= policy.m(); k--) {
         if (blocks.applyAsInt(Spread.best(topology, disks, k + m)) <= m) {
           return Optional.of(NarrowPolicy.of(policy, k, m));
         }

@@ -60,9 +60,10 @@ public final class Placement {
    * A writable group.
    *
    * @param usable the number of its writable disks
-   * @param room the lowest fraction of free space among them
+   * @param freeFraction the lowest fraction of free space among them
    */
-  private record Choice(GroupRow group, int usable, boolean draining, Spread spread, double room) {
+  private record Choice(
+      GroupRow group, int usable, boolean draining, Spread spread, double freeFraction) {
     boolean whole() {
       return usable == group.members().length;
     }
@@ -120,7 +121,7 @@ public final class Placement {
 
   private double load(Choice c) {
     int recent = handedOut.getOrDefault(c.group.id(), 0);
-    return (1.0 + recent) / Math.max(c.room, 1e-6);
+    return (1.0 + recent) / Math.max(c.freeFraction, 1e-6);
   }
 
   private List<Choice> writableGroups(Policy policy) {
@@ -140,8 +141,8 @@ public final class Placement {
   }
 
   /**
-   * Where blocks share domains, skipping a full disk would cost the tolerance of a host loss for
-   * good.
+   * Where blocks share domains, skipping a full disk would cost the tolerance of a host loss
+   * permanently.
    */
   private boolean outOfSpace(Choice c) {
     return !c.whole()
@@ -168,17 +169,18 @@ public final class Placement {
 
   private Choice choice(GroupRow g) {
     int usable = 0;
-    double room = 1;
+    double freeFraction = 1;
     boolean draining = false;
     for (int i = 0; i < g.members().length; i++) {
       DiskView v = view.disk(g.target(i));
       draining |= topology.lifecycle().draining(g.target(i));
       if (v.writable()) {
         usable++;
-        room = Math.min(room, (double) v.freeBytes() / Math.max(1, v.capacityBytes()));
+        freeFraction =
+            Math.min(freeFraction, (double) v.freeBytes() / Math.max(1, v.capacityBytes()));
       }
     }
-    return new Choice(g, usable, draining, Spread.of(topology, g), room);
+    return new Choice(g, usable, draining, Spread.of(topology, g), freeFraction);
   }
 
   /**
@@ -256,7 +258,7 @@ public final class Placement {
     }
     String name = policy.toString();
     List<Choice> writable = writableGroups(policy);
-    Spread even = Spread.best(topology, expectedDisks(), policy.width());
+    Spread bestSpread = Spread.best(topology, expectedDisks(), policy.width());
     long existing =
         topology.groups().values().stream().filter(g -> g.policy().equals(name)).count();
     boolean required = urgent && writable.isEmpty();
@@ -277,13 +279,14 @@ public final class Placement {
     long count = Math.clamp(missing, required || useful ? 1 : 0, limit);
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     while (groups.size() < count) {
-      long[] members = form(name, policy.width(), topology.cluster().nextGroup() + groups.size());
+      long[] members =
+          chooseMembers(name, policy.width(), topology.cluster().nextGroup() + groups.size());
       Spread spread = Spread.of(topology, members);
       boolean tolerable =
           useful
-              && spread.keepsToleranceOf(even, policy)
-              && !Spread.best(topology, inService(), policy.width()).worseThan(even);
-      if (!required && !tolerable && spread.worseThan(even)) {
+              && spread.keepsToleranceOf(bestSpread, policy)
+              && !Spread.best(topology, inService(), policy.width()).worseThan(bestSpread);
+      if (!required && !tolerable && spread.worseThan(bestSpread)) {
         break; // wait for absent servers or for free space
       }
       groups.add(new LogCommand.CreateGroup(name, members));
@@ -303,10 +306,10 @@ public final class Placement {
   }
 
   /**
-   * Picks the least crowding disks for a new group, and among them those in the fewest groups for
-   * their size.
+   * Picks the disks with the lowest crowding for a new group, and among them those in the fewest
+   * groups for their size.
    */
-  private long[] form(String policy, int width, long group) {
+  private long[] chooseMembers(String policy, int width, long group) {
     Neighbors neighbors = new Neighbors();
     List<Long> members = new ArrayList<>();
     while (members.size() < width) {
@@ -340,8 +343,8 @@ public final class Placement {
     if (writable.isEmpty() || writable.stream().anyMatch(Choice::whole)) {
       return false;
     }
-    Spread usual = Spread.best(topology, topology.disks().keySet(), policy.width());
-    return writable.stream().allMatch(c -> c.spread.worseThan(usual));
+    Spread normalSpread = Spread.best(topology, topology.disks().keySet(), policy.width());
+    return writable.stream().allMatch(c -> c.spread.worseThan(normalSpread));
   }
 
   private List<Choice> choices(Policy policy) {

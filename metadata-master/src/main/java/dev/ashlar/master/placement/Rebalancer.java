@@ -77,7 +77,7 @@ final class Rebalancer {
 
   /** Relieves the most loaded disk, repeatedly. */
   private void pass(
-      DiskIndex targets, ToDoubleFunction<DiskLoad> load, Function<DiskLoad, Outcome> relieve) {
+      DiskIndex targets, ToDoubleFunction<DiskLoad> load, Function<DiskLoad, Outcome> shedLoad) {
     record Source(double load, DiskLoad disk) {}
     PriorityQueue<Source> sources =
         new PriorityQueue<>(Comparator.comparingDouble(Source::load).reversed());
@@ -88,7 +88,7 @@ final class Rebalancer {
         && deferred < MAX_DEFERRED
         && targets.minLoad() < THRESHOLD * sources.element().load) {
       DiskLoad disk = sources.remove().disk;
-      switch (relieve.apply(disk)) {
+      switch (shedLoad.apply(disk)) {
         case MOVED -> sources.add(new Source(load.applyAsDouble(disk), disk));
         case DEFERRED -> deferred++;
         case BALANCED -> {}

@@ -164,9 +164,9 @@ public record Topology(
   public long missingBlocks() {
     long missing = 0;
     for (GroupRow g : groups.values()) {
-      long[] lacking = countsOf(g).missing();
-      for (int i = 0; i < lacking.length; i++) {
-        missing += g.replacements()[i] == 0 ? lacking[i] : 0;
+      long[] missingBySlot = countsOf(g).missing();
+      for (int i = 0; i < missingBySlot.length; i++) {
+        missing += g.replacements()[i] == 0 ? missingBySlot[i] : 0;
       }
     }
     return missing;

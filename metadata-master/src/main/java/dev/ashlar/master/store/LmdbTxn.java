@@ -112,8 +112,8 @@ final class LmdbTxn implements WriteTxn, Overlay.Rows {
   public void put(byte[] key, byte[] value) {
     checkPages(key);
     try {
-      ByteBuffer room = data.reserve(txn, direct(key), value.length + 4);
-      room.put(value).putInt(checksum(key, value));
+      ByteBuffer reserved = data.reserve(txn, direct(key), value.length + 4);
+      reserved.put(value).putInt(checksum(key, value));
     } catch (LmdbException e) {
       throw failed("write", e);
     }
@@ -250,11 +250,11 @@ final class LmdbTxn implements WriteTxn, Overlay.Rows {
             + " does not match its checksum: the metadata store is damaged. Stop this master and replace it from its peers");
   }
 
-  private static StoreException failed(String what, LmdbException e) {
+  private static StoreException failed(String operation, LmdbException e) {
     return new StoreException(
         e instanceof Env.MapFullException
             ? "The metadata store is full: start the masters with a larger --map-size"
-            : "LMDB failed to " + what + ": " + e.getMessage(),
+            : "LMDB failed to " + operation + ": " + e.getMessage(),
         e);
   }
 }

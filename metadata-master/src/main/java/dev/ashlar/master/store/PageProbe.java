@@ -116,10 +116,10 @@ final class PageProbe implements Closeable {
     Map<String, ByteBuffer> tables = new HashMap<>();
     Rows named =
         (key, value, table) -> {
-          if (!table || value.length != TREE_BYTES || little(value).getShort(4) != 0) {
+          if (!table || value.length != TREE_BYTES || littleEndian(value).getShort(4) != 0) {
             throw new Damaged("the list of tables of " + path + " is damaged");
           }
-          tables.put(new String(key, StandardCharsets.UTF_8), little(value));
+          tables.put(new String(key, StandardCharsets.UTF_8), littleEndian(value));
         };
     walk(tree(meta, MAIN_TREE, true, named), true, named);
     ByteBuffer position = tables.get("meta");
@@ -133,7 +133,7 @@ final class PageProbe implements Closeable {
   }
 
   private void addFree(byte[] value, BitSet listed) throws IOException {
-    ByteBuffer list = little(value);
+    ByteBuffer list = littleEndian(value);
     if (value.length < 8 || list.getLong(0) != value.length / 8 - 1) {
       throw new Damaged("a list of free pages of " + path + " does not fit its length");
     }
@@ -302,7 +302,7 @@ final class PageProbe implements Closeable {
     byte[] bytes = new byte[length];
     file.seek(at);
     file.readFully(bytes);
-    return little(bytes);
+    return littleEndian(bytes);
   }
 
   private static byte[] range(ByteBuffer bytes, int from, int to) {
@@ -311,7 +311,7 @@ final class PageProbe implements Closeable {
     return range;
   }
 
-  private static ByteBuffer little(byte[] bytes) {
+  private static ByteBuffer littleEndian(byte[] bytes) {
     return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 

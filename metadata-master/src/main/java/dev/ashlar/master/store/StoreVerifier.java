@@ -20,7 +20,7 @@ final class StoreVerifier implements AutoCloseable {
   private final Path file;
   private final Runnable unpin;
   private final Consumer<StoreException> onDamage;
-  private final CompletableFuture<Void> begun = new CompletableFuture<>();
+  private final CompletableFuture<Void> metaPagesRead = new CompletableFuture<>();
   private final PageProbe probe;
   private final Thread thread;
   private volatile boolean verified;
@@ -40,7 +40,7 @@ final class StoreVerifier implements AutoCloseable {
     this.onDamage = onDamage;
     probe = new PageProbe(file);
     thread = Thread.ofPlatform().name("metadata-verify").daemon().start(() -> run(gate));
-    begun.join(); // it has read the meta pages, which commits overwrite
+    metaPagesRead.join(); // it has read the meta pages, which commits overwrite
   }
 
   private void run(Runnable gate) {
@@ -49,7 +49,7 @@ final class StoreVerifier implements AutoCloseable {
       LmdbFile.check(
           file,
           (table, key, value) -> {
-            if (begun.complete(null)) {
+            if (metaPagesRead.complete(null)) {
               gate.run();
             }
             if (closed) {
@@ -67,7 +67,7 @@ final class StoreVerifier implements AutoCloseable {
       synchronized (this) {
         unpin.run();
       }
-      begun.complete(null);
+      metaPagesRead.complete(null);
     }
   }
 

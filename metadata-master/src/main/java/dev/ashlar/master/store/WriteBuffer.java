@@ -50,7 +50,7 @@ final class WriteBuffer implements AutoCloseable {
 
   /**
    * @param limit the bytes of changes that start a checkpoint early
-   * @param onFailure is told when a checkpoint cannot be committed
+   * @param onFailure called when a checkpoint cannot be committed
    */
   WriteBuffer(
       Supplier<LmdbTxn> reads,

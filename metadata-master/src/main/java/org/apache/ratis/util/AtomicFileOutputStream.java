@@ -44,15 +44,16 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
    * The membership file has no checksum, and the master may die before it has recorded one. A copy
    * is therefore written first: a file that matches its copy is intact.
    */
-  private static final String TWINNED = "raft-meta.conf";
+  private static final String BACKED_UP = "raft-meta.conf";
 
-  private static final Map<Path, Consumer<IOException>> TOLD = new ConcurrentHashMap<>();
+  private static final Map<Path, Consumer<IOException>> FAILURE_LISTENERS =
+      new ConcurrentHashMap<>();
 
   /**
-   * Locks by temporary file. Ratis writes the membership file both while it receives a snapshot and
-   * while it applies entries, on different threads and through the same temporary file.
+   * One lock per temporary file. Ratis writes the membership file both while it receives a snapshot
+   * and while it applies entries, on different threads and through the same temporary file.
    */
-  private static final Map<Path, Semaphore> TURNS = new ConcurrentHashMap<>();
+  private static final Map<Path, Semaphore> LOCKS = new ConcurrentHashMap<>();
 
   private final Path target;
   private final Path work;
@@ -76,10 +77,10 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
         open(tmpFile.getAbsoluteFile().toPath()));
   }
 
-  private static void awaitTurn(Path work) throws IOException {
+  private static void acquireLock(Path work) throws IOException {
     try {
-      if (work.endsWith(TWINNED + TMP_EXTENSION)
-          && !TURNS.computeIfAbsent(work, _ -> new Semaphore(1)).tryAcquire(1, TimeUnit.MINUTES)) {
+      if (work.endsWith(BACKED_UP + TMP_EXTENSION)
+          && !LOCKS.computeIfAbsent(work, _ -> new Semaphore(1)).tryAcquire(1, TimeUnit.MINUTES)) {
         throw new IOException("Another thread has been writing " + work + " for a minute");
       }
     } catch (InterruptedException e) {
@@ -88,18 +89,18 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
     }
   }
 
-  private static void endTurn(Path work) {
-    Semaphore turn = TURNS.get(work);
-    if (turn != null) {
-      turn.release();
+  private static void releaseLock(Path work) {
+    Semaphore lock = LOCKS.get(work);
+    if (lock != null) {
+      lock.release();
     }
   }
 
   private static FileChannel open(Path work) throws IOException {
     try {
-      awaitTurn(work);
+      acquireLock(work);
     } catch (IOException e) {
-      tell(work, e);
+      reportFailure(work, e);
       throw e;
     }
     try {
@@ -109,8 +110,8 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
           StandardOpenOption.TRUNCATE_EXISTING,
           StandardOpenOption.WRITE);
     } catch (IOException e) {
-      endTurn(work);
-      tell(work, e);
+      releaseLock(work);
+      reportFailure(work, e);
       throw e;
     }
   }
@@ -118,21 +119,21 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
   /**
    * Sets the listener for write failures in a directory, because Ratis may ignore them.
    *
-   * @param told null to remove the listener
+   * @param listener null to remove the listener
    */
-  public static void onFailure(Path directory, @Nullable Consumer<IOException> told) {
+  public static void onFailure(Path directory, @Nullable Consumer<IOException> listener) {
     Path key = directory.toAbsolutePath().normalize();
-    if (told == null) {
-      TOLD.remove(key);
+    if (listener == null) {
+      FAILURE_LISTENERS.remove(key);
     } else {
-      TOLD.put(key, told);
+      FAILURE_LISTENERS.put(key, listener);
     }
   }
 
-  private static void tell(Path file, IOException e) {
-    Consumer<IOException> told = TOLD.get(file.resolveSibling(".").normalize());
-    if (told != null) {
-      told.accept(e);
+  private static void reportFailure(Path file, IOException e) {
+    Consumer<IOException> listener = FAILURE_LISTENERS.get(file.resolveSibling(".").normalize());
+    if (listener != null) {
+      listener.accept(e);
     }
   }
 
@@ -153,7 +154,7 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
     try {
       out.write(bytes, offset, length);
     } catch (IOException e) {
-      tell(work, e);
+      reportFailure(work, e);
       abort(); // otherwise close() would publish the partial file
       throw e;
     }
@@ -173,34 +174,34 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
     try {
       try (OutputStream o = out) {
         o.flush();
-        syncSummed();
+        syncChecksummedFile();
         channel.force(true);
-        writeTwin();
+        writeBackup();
       }
       Files.move(work, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       try (FileChannel directory = FileChannel.open(target.getParent(), StandardOpenOption.READ)) {
         directory.force(true);
       }
     } catch (IOException e) {
-      tell(work, e);
+      reportFailure(work, e);
       Files.deleteIfExists(work);
       throw e;
     } finally {
-      endTurn(work);
+      releaseLock(work);
     }
   }
 
-  private void writeTwin() throws IOException {
-    if (target.endsWith(TWINNED)) {
-      try (AtomicFileOutputStream twin =
+  private void writeBackup() throws IOException {
+    if (target.endsWith(BACKED_UP)) {
+      try (AtomicFileOutputStream backup =
           new AtomicFileOutputStream(new File(target + TWIN_EXTENSION))) {
-        Files.copy(work, twin);
+        Files.copy(work, backup);
       }
     }
   }
 
   /** If the target is a checksum file, syncs the file that it describes, if that exists. */
-  private void syncSummed() throws IOException {
+  private void syncChecksummedFile() throws IOException {
     String name = String.valueOf(target.getFileName());
     if (name.endsWith(CHECKSUM)) {
       Path summed = target.resolveSibling(name.substring(0, name.length() - CHECKSUM.length()));
@@ -224,7 +225,7 @@ public final class AtomicFileOutputStream extends FilterOutputStream {
     } catch (IOException e) {
       // The next write of this file overwrites or removes the leftover.
     } finally {
-      endTurn(work);
+      releaseLock(work);
     }
   }
 }

@@ -36,9 +36,9 @@ public final class AwaitForSignal {
     for (long rest = unit.toNanos(time); !signaled && rest > 0; rest = end - System.nanoTime()) {
       TimeUnit.NANOSECONDS.timedWait(this, rest);
     }
-    boolean was = signaled;
+    boolean wasSignaled = signaled;
     signaled = false;
-    return was;
+    return wasSignaled;
   }
 
   /** Wakes the waiting thread, or makes the next wait return immediately. */

@@ -40,7 +40,7 @@ public final class BlockDeleter {
 
   private final Metadata metadata;
   private final LivenessTracker liveness;
-  private final TaskDispatcher board;
+  private final TaskDispatcher dispatcher;
   private final Pinned pinned;
   private final LongSupplier clock;
   private final long fromNs;
@@ -61,13 +61,13 @@ public final class BlockDeleter {
   public BlockDeleter(
       Metadata metadata,
       LivenessTracker liveness,
-      TaskDispatcher board,
+      TaskDispatcher dispatcher,
       Pinned pinned,
       long waitNs,
       LongSupplier clock) {
     this.metadata = metadata;
     this.liveness = liveness;
-    this.board = board;
+    this.dispatcher = dispatcher;
     this.pinned = pinned;
     this.clock = clock;
     fromNs = clock.getAsLong() + waitNs;
@@ -144,17 +144,17 @@ public final class BlockDeleter {
 
   private void send(long disk, List<Part> parts) {
     for (int from = 0; from < parts.size(); from += BLOCKS_PER_TASK) {
-      List<Part> some =
+      List<Part> batch =
           List.copyOf(parts.subList(from, Math.min(parts.size(), from + BLOCKS_PER_TASK)));
-      List<BlockKey> blocks = some.stream().map(Part::block).toList();
+      List<BlockKey> blocks = batch.stream().map(Part::block).toList();
       String server = liveness.liveServer(disk);
       if (server == null
-          || !board.offer(
+          || !dispatcher.offer(
               server,
               0,
               id -> new Task.Delete(id, disk, blocks),
-              (failure, bytes) -> taskCompleted(some, failure.isEmpty()))) {
-        taskCompleted(some, false);
+              (failure, bytes) -> taskCompleted(batch, failure.isEmpty()))) {
+        taskCompleted(batch, false);
       }
     }
   }

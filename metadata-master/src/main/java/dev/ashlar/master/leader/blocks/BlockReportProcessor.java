@@ -43,7 +43,7 @@ public final class BlockReportProcessor {
 
   private final Metadata metadata;
   private final LivenessTracker liveness;
-  private final TaskDispatcher board;
+  private final TaskDispatcher dispatcher;
   private final MisplacedBlocks misplaced;
   private final Predicate<BlockKey> mayDelete;
   private final FoundBlockVerifier foundBlocks;
@@ -51,7 +51,7 @@ public final class BlockReportProcessor {
   private final Set<Verifying> verifying = new HashSet<>();
 
   /** By disk, the latest request for a block report. */
-  private final Map<Long, ReportRequest> asked = new HashMap<>();
+  private final Map<Long, ReportRequest> reportRequests = new HashMap<>();
 
   private long number;
 
@@ -68,20 +68,20 @@ public final class BlockReportProcessor {
   public BlockReportProcessor(
       Metadata metadata,
       LivenessTracker liveness,
-      TaskDispatcher board,
-      MisplacedBlocks strays,
+      TaskDispatcher dispatcher,
+      MisplacedBlocks misplaced,
       Predicate<BlockKey> mayDelete,
       long firstNumber) {
     this.mayDelete = mayDelete;
     this.number = firstNumber;
     this.metadata = metadata;
     this.liveness = liveness;
-    this.board = board;
-    this.misplaced = strays;
+    this.dispatcher = dispatcher;
+    this.misplaced = misplaced;
     foundBlocks =
         new FoundBlockVerifier(
             liveness,
-            board,
+            dispatcher,
             good -> {
               var _ = metadata.propose(new LogCommand.BlocksRebuilt(good));
             });
@@ -108,7 +108,7 @@ public final class BlockReportProcessor {
   private synchronized long requestReport(long disk, List<Long> groups) {
     Map<Long, Long> next = new HashMap<>();
     groups.forEach(g -> next.put(g, 0L));
-    asked.put(disk, new ReportRequest(++number, next));
+    reportRequests.put(disk, new ReportRequest(++number, next));
     return number;
   }
 
@@ -117,7 +117,7 @@ public final class BlockReportProcessor {
    * delayed page is stale: the server may since have deleted the blocks that it lists.
    */
   private synchronized boolean acceptPage(BlockReport r) {
-    ReportRequest last = asked.get(r.disk());
+    ReportRequest last = reportRequests.get(r.disk());
     if (last == null || last.number != r.number()) {
       return false;
     }
@@ -150,7 +150,7 @@ public final class BlockReportProcessor {
           "Disk {} has {} blocks with wrong checksums; rebuilding them",
           DiskNames.of(metadata.topology(), r.disk()),
           j.wrong().size());
-      var _ = metadata.propose(new LogCommand.BlocksMissing(on(r, j.wrong())));
+      var _ = metadata.propose(new LogCommand.BlocksMissing(diskBlocks(r, j.wrong())));
     }
     if (!j.delete().isEmpty()) {
       LOG.info(
@@ -165,7 +165,7 @@ public final class BlockReportProcessor {
     return new MasterReply.Verdict(j.delete());
   }
 
-  private static List<DiskBlock> on(BlockReport r, List<BlockKey> blocks) {
+  private static List<DiskBlock> diskBlocks(BlockReport r, List<BlockKey> blocks) {
     return blocks.stream().map(b -> new DiskBlock(r.group(), b, r.disk())).toList();
   }
 
@@ -177,14 +177,14 @@ public final class BlockReportProcessor {
     }
     List<BlockKey> fresh = claim(disk, blocks);
     for (int from = 0; from < fresh.size(); from += BLOCKS_PER_TASK) {
-      List<BlockKey> some =
+      List<BlockKey> batch =
           List.copyOf(fresh.subList(from, Math.min(fresh.size(), from + BLOCKS_PER_TASK)));
-      if (!board.offer(
+      if (!dispatcher.offer(
           server,
           0,
-          id -> new Task.Verify(id, disk, some),
-          (failure, bytes) -> release(disk, some))) {
-        release(disk, some);
+          id -> new Task.Verify(id, disk, batch),
+          (failure, bytes) -> release(disk, batch))) {
+        release(disk, batch);
       }
     }
   }

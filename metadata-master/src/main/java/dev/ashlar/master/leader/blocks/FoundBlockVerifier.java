@@ -29,8 +29,8 @@ final class FoundBlockVerifier {
   private static final int MAX_BLOCKS = 50_000;
 
   private final LivenessTracker liveness;
-  private final TaskDispatcher board;
-  private final Consumer<List<DiskBlock>> good;
+  private final TaskDispatcher dispatcher;
+  private final Consumer<List<DiskBlock>> onVerified;
   private final Map<Long, PendingClaims> byDisk = new HashMap<>();
   private long claims;
 
@@ -46,13 +46,13 @@ final class FoundBlockVerifier {
   }
 
   /**
-   * @param good receives the blocks that were verified as intact
+   * @param onVerified receives the blocks that were verified as intact
    */
   FoundBlockVerifier(
-      LivenessTracker liveness, TaskDispatcher board, Consumer<List<DiskBlock>> good) {
+      LivenessTracker liveness, TaskDispatcher dispatcher, Consumer<List<DiskBlock>> onVerified) {
     this.liveness = liveness;
-    this.board = board;
-    this.good = good;
+    this.dispatcher = dispatcher;
+    this.onVerified = onVerified;
   }
 
   /** Queues blocks for verification. */
@@ -85,7 +85,7 @@ final class FoundBlockVerifier {
     List<BlockKey> blocks = batch.stream().map(c -> c.block().block()).toList();
     String server = liveness.liveServer(disk);
     if (server == null
-        || !board.offer(
+        || !dispatcher.offer(
             server,
             0,
             id -> new Task.Verify(id, disk, blocks),
@@ -141,7 +141,7 @@ final class FoundBlockVerifier {
       }
     }
     if (!proven.isEmpty()) {
-      good.accept(proven);
+      onVerified.accept(proven);
     }
     next(disk);
   }

@@ -100,24 +100,24 @@ public final class HealingService {
   private record Failure(long untilNs, long pauseNs, int left, long disk, String reason) {}
 
   /**
-   * @param poke requests an early run
+   * @param wakeUp requests an early run
    */
   public HealingService(
       Metadata metadata,
       LivenessTracker liveness,
-      TaskDispatcher board,
-      MisplacedBlocks strays,
-      TokenIssuer signing,
+      TaskDispatcher dispatcher,
+      MisplacedBlocks misplaced,
+      TokenIssuer tokenIssuer,
       PlacementSettings settings,
       LongSupplier clock,
-      Runnable poke) {
+      Runnable wakeUp) {
     this.metadata = metadata;
     this.liveness = liveness;
-    this.dispatcher = board;
-    this.misplaced = strays;
-    this.tokenIssuer = signing;
+    this.dispatcher = dispatcher;
+    this.misplaced = misplaced;
+    this.tokenIssuer = tokenIssuer;
     this.clock = clock;
-    this.wakeUp = poke;
+    this.wakeUp = wakeUp;
     rate = new Rate(clock);
     planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, settings);
   }
@@ -199,8 +199,8 @@ public final class HealingService {
    * keep the others idle.
    */
   private LongPredicate slotReserver() {
-    Map<String, Integer> room = liveness.freeSlots();
-    room.replaceAll(
+    Map<String, Integer> freeSlots = liveness.freeSlots();
+    freeSlots.replaceAll(
         (server, free) -> free + EXTRA_QUEUED_TASKS - dispatcher.waitingRebuilds(server));
     backlogged.clear();
     return disk -> {
@@ -208,7 +208,7 @@ public final class HealingService {
       if (server == null) {
         return false;
       }
-      boolean fits = room.merge(server, -1, Integer::sum) >= 0;
+      boolean fits = freeSlots.merge(server, -1, Integer::sum) >= 0;
       if (!fits) {
         backlogged.add(server);
       }
@@ -319,19 +319,20 @@ public final class HealingService {
     }
   }
 
-  private void fail(RebuildTask t, String why) {
+  private void fail(RebuildTask t, String reason) {
     LOG.debug(
         "Rebuilding {} on disk {} failed, will retry: {}",
         t.block(),
         DiskNames.of(metadata.topology(), t.disk()),
-        why);
+        reason);
     synchronized (this) {
       busy.remove(t.block());
       Failure before = failed.get(t.block());
       long maxPauseNs =
           t.left() < Policy.parse(t.policy()).k() ? MAX_UNDECODABLE_RETRY_NS : MAX_RETRY_NS;
       long pause = before == null ? RETRY_NS : Math.min(maxPauseNs, 2 * before.pauseNs);
-      failed.put(t.block(), new Failure(clock.getAsLong() + pause, pause, t.left(), t.disk(), why));
+      failed.put(
+          t.block(), new Failure(clock.getAsLong() + pause, pause, t.left(), t.disk(), reason));
     }
   }
 

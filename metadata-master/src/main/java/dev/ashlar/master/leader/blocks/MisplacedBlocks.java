@@ -19,9 +19,9 @@ public final class MisplacedBlocks {
   private final Map<BlockKey, Long> disks = new ConcurrentHashMap<>();
 
   /** Updates the entries of a disk from the result of its block report. */
-  void update(long disk, List<BlockEntry> reported, ReportDiff judgement) {
+  void update(long disk, List<BlockEntry> reported, ReportDiff diff) {
     reported.forEach(b -> disks.remove(b.block(), disk));
-    for (BlockKey block : judgement.spare()) {
+    for (BlockKey block : diff.spare()) {
       if (disks.size() < MAX_BLOCKS) {
         disks.put(block, disk);
       }

@@ -45,7 +45,7 @@ public final class TaskDispatcher {
   }
 
   /**
-   * @param beat the heartbeat whose reply carried the task; unused while the task is queued
+   * @param heartbeat the heartbeat whose reply carried the task; unused while the task is queued
    */
   private record Job(
       long id,
@@ -54,7 +54,7 @@ public final class TaskDispatcher {
       long bytes,
       Callback callback,
       long deadlineNs,
-      long beat) {}
+      long heartbeat) {}
 
   /** The queued tasks of one server. */
   private final class ServerQueues {
@@ -100,27 +100,27 @@ public final class TaskDispatcher {
   /**
    * Returns the tasks to send to this server now, and marks them as running.
    *
-   * @param beat the number of the heartbeat being answered
+   * @param heartbeat the number of the heartbeat being answered
    */
-  public synchronized List<Task> take(String server, int freeSlots, long beat) {
+  public synchronized List<Task> take(String server, int freeSlots, long heartbeat) {
     ServerQueues queues = queuesByServer.get(server);
     List<Task> tasks = new ArrayList<>();
     if (queues != null) {
       long now = clock.getAsLong();
       while (tasks.size() < MAX_LIGHT_TASKS_PER_REPLY && !queues.lightTasks.isEmpty()) {
-        tasks.add(start(queues.lightTasks.remove(), now + LIGHT_TASK_TIMEOUT_NS, beat));
+        tasks.add(start(queues.lightTasks.remove(), now + LIGHT_TASK_TIMEOUT_NS, heartbeat));
       }
       for (int i = 0; i < freeSlots && !queues.rebuilds.isEmpty() && queues.rate.allows(now); i++) {
         Job job = queues.rebuilds.remove();
         queues.rate.consume(job.bytes);
-        tasks.add(start(job, now + REBUILD_TIMEOUT_NS, beat));
+        tasks.add(start(job, now + REBUILD_TIMEOUT_NS, heartbeat));
       }
     }
     return tasks;
   }
 
-  private Task start(Job j, long deadlineNs, long beat) {
-    running.put(j.id, new Job(j.id, j.server, j.task, j.bytes, j.callback, deadlineNs, beat));
+  private Task start(Job j, long deadlineNs, long heartbeat) {
+    running.put(j.id, new Job(j.id, j.server, j.task, j.bytes, j.callback, deadlineNs, heartbeat));
     return j.task;
   }
 
@@ -140,17 +140,17 @@ public final class TaskDispatcher {
    * carried it either never arrived or had its result sent to a former leader. Delayed or duplicate
    * heartbeats do not affect tasks dispatched after them.
    *
-   * @param beat the heartbeat number; 0 if the server neither numbers heartbeats nor lists its
+   * @param heartbeat the heartbeat number; 0 if the server neither numbers heartbeats nor lists its
    *     tasks
    */
-  public void failUnlisted(String server, long beat, long[] tasks) {
-    if (beat > 0) {
-      Set<Long> has = new HashSet<>();
-      Arrays.stream(tasks).forEach(has::add);
+  public void failUnlisted(String server, long heartbeat, long[] tasks) {
+    if (heartbeat > 0) {
+      Set<Long> listed = new HashSet<>();
+      Arrays.stream(tasks).forEach(listed::add);
       failMatching(
           "the order was lost on its way",
           false,
-          j -> j.server.equals(server) && j.beat < beat && !has.contains(j.id));
+          j -> j.server.equals(server) && j.heartbeat < heartbeat && !listed.contains(j.id));
     }
   }
 
@@ -162,10 +162,10 @@ public final class TaskDispatcher {
   /**
    * Fails the tasks of servers that stopped reporting, so that they can be reassigned.
    *
-   * @param heard the names of the live servers
+   * @param liveServers the names of the live servers
    */
-  public void failUnlessLive(Set<String> heard) {
-    failMatching("the server fell silent", true, j -> !heard.contains(j.server));
+  public void failUnlessLive(Set<String> liveServers) {
+    failMatching("the server fell silent", true, j -> !liveServers.contains(j.server));
   }
 
   /** Fails the tasks that have been running or queued for too long. */
@@ -174,22 +174,22 @@ public final class TaskDispatcher {
     failMatching("no answer in time", true, j -> now - j.deadlineNs >= 0);
   }
 
-  private void failMatching(String why, boolean waiting, Predicate<Job> which) {
+  private void failMatching(String reason, boolean waiting, Predicate<Job> filter) {
     List<Job> ended = new ArrayList<>();
     synchronized (this) {
-      take(running.values().iterator(), which, ended);
+      take(running.values().iterator(), filter, ended);
       for (ServerQueues d : waiting ? queuesByServer.values() : List.<ServerQueues>of()) {
-        take(d.rebuilds.iterator(), which, ended);
-        take(d.lightTasks.iterator(), which, ended);
+        take(d.rebuilds.iterator(), filter, ended);
+        take(d.lightTasks.iterator(), filter, ended);
       }
     }
-    ended.forEach(j -> j.callback.completed(why, 0));
+    ended.forEach(j -> j.callback.completed(reason, 0));
   }
 
-  private static void take(Iterator<Job> from, Predicate<Job> which, List<Job> into) {
+  private static void take(Iterator<Job> from, Predicate<Job> filter, List<Job> into) {
     while (from.hasNext()) {
       Job j = from.next();
-      if (which.test(j)) {
+      if (filter.test(j)) {
         from.remove();
         into.add(j);
       }

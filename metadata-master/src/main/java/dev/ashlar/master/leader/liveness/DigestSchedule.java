@@ -11,11 +11,11 @@ final class DigestSchedule {
   private final long periodNs;
   private long comparedNs;
   private boolean due = true;
-  private long askedNs;
-  private boolean asked;
+  private long requestedNs;
+  private boolean requested;
 
   /** The disk changed after it was asked, so the answer may be outdated. */
-  private boolean changedSinceAsked;
+  private boolean changedSinceRequest;
 
   private long generation;
   private long notBeforeNs;
@@ -33,34 +33,34 @@ final class DigestSchedule {
   void compareSoon(long now) {
     generation = now;
     due = true;
-    changedSinceAsked = asked;
+    changedSinceRequest = requested;
     notBeforeNs = now;
     backoffNs = FIRST_BACKOFF_NS;
   }
 
   /** The disk was away, so a pending request may never be answered. */
   void returned(long now) {
-    asked = false;
+    requested = false;
     compareSoon(now);
   }
 
   /** Returns whether to ask now, and if so counts the request as sent. */
   boolean tryRequest(long now) {
     boolean wanted = due && now - notBeforeNs >= 0 || now - comparedNs >= periodNs;
-    if (!wanted || asked && now - askedNs < REQUEST_RETRY_NS) {
+    if (!wanted || requested && now - requestedNs < REQUEST_RETRY_NS) {
       return false;
     }
-    asked = true;
-    askedNs = now;
+    requested = true;
+    requestedNs = now;
     return true;
   }
 
   void matched(long now) {
-    if (asked) { // otherwise the server restarted after it was asked
-      due = changedSinceAsked;
-      changedSinceAsked = false;
+    if (requested) { // otherwise the server restarted after it was asked
+      due = changedSinceRequest;
+      changedSinceRequest = false;
       comparedNs = now;
-      asked = false;
+      requested = false;
       backoffNs = FIRST_BACKOFF_NS;
     }
   }
@@ -68,9 +68,9 @@ final class DigestSchedule {
   void differed(long now) {
     due = true;
     comparedNs = now;
-    asked = false;
-    notBeforeNs = changedSinceAsked ? now : now + backoffNs;
-    changedSinceAsked = false;
+    requested = false;
+    notBeforeNs = changedSinceRequest ? now : now + backoffNs;
+    changedSinceRequest = false;
     backoffNs = Math.min(2 * backoffNs, Math.max(FIRST_BACKOFF_NS, periodNs));
   }
 }

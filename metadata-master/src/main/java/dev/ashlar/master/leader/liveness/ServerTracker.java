@@ -95,13 +95,13 @@ final class ServerTracker {
   Arrival accept(Heartbeat h, @Nullable ServerRow row, long now) throws AshlarException {
     Server known = servers.get(h.server());
     boolean live = isLive(h.server(), now);
-    boolean rival = false;
+    boolean nameConflict = false;
     if (known != null && known.boot != h.boot() && !known.address.equals(h.address())) {
-      rival = true;
+      nameConflict = true;
       known.rivalAddress = h.address();
       known.rivalNs = now;
     }
-    if ((live && rival) || isStale(known, row, h, now)) {
+    if ((live && nameConflict) || isStale(known, row, h, now)) {
       throw new AshlarException(
           ErrorCode.EXISTS,
           "Chunk server "
@@ -213,8 +213,8 @@ final class ServerTracker {
   List<HealthReason> nameConflicts(long now) {
     List<HealthReason> reasons = new ArrayList<>();
     servers.forEach((name, s) -> {
-      boolean rival = !s.rivalAddress.isEmpty() && !s.rivalAddress.equals(s.address);
-      if (rival && now - s.rivalNs < suspectNs) {
+      boolean nameConflict = !s.rivalAddress.isEmpty() && !s.rivalAddress.equals(s.address);
+      if (nameConflict && now - s.rivalNs < suspectNs) {
         reasons.add(
             HealthReason.warn(
                 "SERVER_NAME_CONFLICT",

@@ -97,15 +97,15 @@ final class ApplyLoop implements AutoCloseable {
    * interrupted caller fails the loop, because its skipped entry would leave a gap.
    */
   private CompletableFuture<byte[]> put(Job job) {
-    boolean paid = false;
+    boolean acquired = false;
     boolean queued = false;
     try {
       while (!queued && !isAbandoned()) {
         if (failed) {
           TimeUnit.MILLISECONDS.sleep(POLL_MS);
         } else {
-          paid = paid || queueBytes.tryAcquire(job.bytes, POLL_MS, TimeUnit.MILLISECONDS);
-          queued = paid && queue.offer(job, POLL_MS, TimeUnit.MILLISECONDS);
+          acquired = acquired || queueBytes.tryAcquire(job.bytes, POLL_MS, TimeUnit.MILLISECONDS);
+          queued = acquired && queue.offer(job, POLL_MS, TimeUnit.MILLISECONDS);
         }
       }
     } catch (InterruptedException e) {

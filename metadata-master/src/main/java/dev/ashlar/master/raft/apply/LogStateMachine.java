@@ -72,12 +72,15 @@ public final class LogStateMachine extends BaseStateMachine {
 
   /**
    * @param setup names the directory, whose {@code live} subdirectory has the store
-   * @param promises remains owned by the caller
+   * @param acknowledgements remains owned by the caller
    */
   public LogStateMachine(
-      RaftSetup setup, AcknowledgementFile promises, LogApplier applier, FatalHandler fatal) {
+      RaftSetup setup,
+      AcknowledgementFile acknowledgements,
+      LogApplier applier,
+      FatalHandler fatal) {
     this.setup = setup;
-    this.acknowledgements = promises;
+    this.acknowledgements = acknowledgements;
     this.name = setup.name();
     this.dir = setup.dir();
     this.applier = applier;
@@ -99,13 +102,14 @@ public final class LogStateMachine extends BaseStateMachine {
       snapshots = SnapshotFiles.verified(snapshotDir());
     }
     List<Snapshot> usable = SnapshotFiles.chain(snapshots);
-    long sound = SnapshotFiles.end(usable);
+    long intactIndex = SnapshotFiles.end(usable);
     log =
         StartCheck.run(
             setup,
             acknowledgements,
-            new StartCheck.StoredIndexes(SnapshotFiles.newest(snapshots), sound, store.applied));
-    long base = Math.max(sound, store.applied);
+            new StartCheck.StoredIndexes(
+                SnapshotFiles.newest(snapshots), intactIndex, store.applied));
+    long base = Math.max(intactIndex, store.applied);
     if (base < log.first() - 1) {
       throw StartFailure.damaged(
           setup,
@@ -126,7 +130,7 @@ public final class LogStateMachine extends BaseStateMachine {
         SnapshotFiles.setAside(s);
       }
     }
-    if (log.last() >= 0 && log.last() < sound) {
+    if (log.last() >= 0 && log.last() < intactIndex) {
       replaceLog(usable);
     }
     SnapshotFiles.deleteLeftovers(snapshotDir());
@@ -432,13 +436,13 @@ public final class LogStateMachine extends BaseStateMachine {
     stoppedUnexpectedly("Role was " + role.getRole());
   }
 
-  public void stoppedUnexpectedly(String how) {
+  public void stoppedUnexpectedly(String description) {
     if (!stopping) {
       fatal.fatal(
           "Raft of "
               + name
               + " stopped by itself: it was removed from the cluster, or failed with an error shown in its log. In the latter case start it again",
-          new IllegalStateException(how));
+          new IllegalStateException(description));
     }
   }
 

@@ -195,9 +195,9 @@ public final class LogVerifier {
       for (Path path : files) {
         Segment s = segment(path);
         if (s != null) {
-          Segment twin = found.put(s.from, s);
-          if (twin != null) {
-            throw new Damaged(path + " and " + twin.path + " begin at the same entry");
+          Segment duplicate = found.put(s.from, s);
+          if (duplicate != null) {
+            throw new Damaged(path + " and " + duplicate.path + " begin at the same entry");
           }
         }
       }

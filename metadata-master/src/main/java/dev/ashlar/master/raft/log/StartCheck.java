@@ -45,14 +45,14 @@ public final class StartCheck {
   private static final Logger LOG = LoggerFactory.getLogger(StartCheck.class);
 
   private final RaftSetup setup;
-  private final AcknowledgementFile promises;
-  private final AcknowledgementFile.Recorded known;
+  private final AcknowledgementFile acknowledgements;
+  private final AcknowledgementFile.Recorded recorded;
   private final Path current;
 
-  private StartCheck(RaftSetup setup, AcknowledgementFile promises) {
+  private StartCheck(RaftSetup setup, AcknowledgementFile acknowledgements) {
     this.setup = setup;
-    this.promises = promises;
-    known = promises.recorded();
+    this.acknowledgements = acknowledgements;
+    recorded = acknowledgements.recorded();
     current = current(setup);
   }
 
@@ -72,24 +72,25 @@ public final class StartCheck {
    * @throws AshlarException if this master must not rejoin
    */
   public static LogVerifier.Outcome run(
-      RaftSetup setup, AcknowledgementFile promises, StoredIndexes has) throws IOException {
-    return new StartCheck(setup, promises).run(has);
+      RaftSetup setup, AcknowledgementFile acknowledgements, StoredIndexes stored)
+      throws IOException {
+    return new StartCheck(setup, acknowledgements).run(stored);
   }
 
   /**
    * The log indexes that the snapshots and the store have reached; -1 for none.
    *
    * @param newest that of the newest snapshot, even if it is damaged
-   * @param sound that of the newest intact snapshot
+   * @param intact that of the newest intact snapshot
    * @param applied that of the store, if it is usable
    */
-  public record StoredIndexes(long newest, long sound, long applied) {}
+  public record StoredIndexes(long newest, long intact, long applied) {}
 
-  private LogVerifier.Outcome run(StoredIndexes has) throws IOException {
+  private LogVerifier.Outcome run(StoredIndexes stored) throws IOException {
     if (!Files.exists(current) || isEmpty(current)) {
-      if (!known.equals(AcknowledgementFile.Recorded.NOTHING)
-          || has.applied >= 0
-          || has.newest >= 0) {
+      if (!recorded.equals(AcknowledgementFile.Recorded.NOTHING)
+          || stored.applied >= 0
+          || stored.newest >= 0) {
         throw refused(current + " is missing or empty");
       }
       return LogVerifier.Outcome.NOTHING;
@@ -106,16 +107,16 @@ public final class StartCheck {
     rejectDirectories();
     checkVote(log);
     checkMembers(log);
-    long end = Math.max(log.first() < 0 ? has.applied : log.last(), has.sound);
-    long had = Math.max(known.index(), Math.max(has.applied, has.newest));
-    if (had > end) {
+    long end = Math.max(log.first() < 0 ? stored.applied : log.last(), stored.intact);
+    long requiredIndex = Math.max(recorded.index(), Math.max(stored.applied, stored.newest));
+    if (requiredIndex > end) {
       throw refused(
           "its log in "
               + current
               + " ends at entry "
               + end
               + ", but it had acknowledged entries up to "
-              + had);
+              + requiredIndex);
     }
     if (log.torn() >= 0) {
       cutTornEnd(log);
@@ -162,7 +163,7 @@ public final class StartCheck {
     if (vote == null) {
       throw refused(file + ", which records its vote, is damaged or missing");
     }
-    Vote before = known.vote();
+    Vote before = recorded.vote();
     if (vote.term() < log.term() || before != null && !vote.canFollow(before)) {
       throw refused(
           file
@@ -175,12 +176,12 @@ public final class StartCheck {
   /** Verifies the membership file. If Ratis cannot read it, it silently reverts to the founders. */
   private void checkMembers(LogVerifier.Outcome log) throws IOException {
     Path file = current.resolve(CONF_FILE);
-    if (!Files.exists(file) && known.conf() == 0) {
+    if (!Files.exists(file) && recorded.conf() == 0) {
       return;
     }
     byte[] bytes = Files.isRegularFile(file) ? Files.readAllBytes(file) : new byte[0];
     int crc = AcknowledgementFile.crc(bytes, bytes.length);
-    if (bytes.length > 0 && (crc == known.conf() || hasTwin(file))) {
+    if (bytes.length > 0 && (crc == recorded.conf() || matchesBackup(file))) {
       return;
     }
     if (finishReplacing(file)) {
@@ -188,7 +189,7 @@ public final class StartCheck {
     }
     Integer inLog = log.confs().get(index(bytes));
     if (inLog == null || inLog != crc || bytes.length == 0) {
-      if (promises.fresh() && index(bytes) >= 0) {
+      if (acknowledgements.fresh() && index(bytes) >= 0) {
         return; // written by a release without an acknowledgement file
       }
       throw refused(file + ", which lists the members, is damaged or missing");
@@ -199,24 +200,24 @@ public final class StartCheck {
    * Whether the file matches its backup copy, so that it is intact even if its CRC is not recorded
    * yet.
    */
-  private static boolean hasTwin(Path file) throws IOException {
-    Path twin = beside(file, AtomicFileOutputStream.TWIN_EXTENSION);
-    return Files.isRegularFile(twin) && Files.mismatch(file, twin) < 0;
+  private static boolean matchesBackup(Path file) throws IOException {
+    Path backup = confSibling(file, AtomicFileOutputStream.TWIN_EXTENSION);
+    return Files.isRegularFile(backup) && Files.mismatch(file, backup) < 0;
   }
 
   /**
    * Finishes an interrupted update whose new file and backup copy are complete but not yet renamed.
    */
   private static boolean finishReplacing(Path file) throws IOException {
-    Path next = beside(file, AtomicFileOutputStream.TMP_EXTENSION);
-    if (!Files.isRegularFile(next) || !hasTwin(next)) {
+    Path next = confSibling(file, AtomicFileOutputStream.TMP_EXTENSION);
+    if (!Files.isRegularFile(next) || !matchesBackup(next)) {
       return false;
     }
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     return true;
   }
 
-  private static Path beside(Path file, String extension) {
+  private static Path confSibling(Path file, String extension) {
     return file.resolveSibling(CONF_FILE + extension);
   }
 
@@ -232,9 +233,9 @@ public final class StartCheck {
 
   private void cutTornEnd(LogVerifier.Outcome log) throws IOException {
     Path file = log.lastFile();
-    boolean neverPromised = promises.sameBoot();
-    boolean neverWritten = !promises.fresh() && log.unwritten();
-    if (file == null || !neverPromised && !neverWritten && !setup.settings().acceptTornEnd()) {
+    boolean neverAcknowledged = acknowledgements.sameBoot();
+    boolean neverWritten = !acknowledgements.fresh() && log.unwritten();
+    if (file == null || !neverAcknowledged && !neverWritten && !setup.settings().acceptTornEnd()) {
       throw StartFailure.torn(setup, file, log.last());
     }
     LOG.warn(
@@ -243,7 +244,7 @@ public final class StartCheck {
         file,
         log.torn(),
         log.last(),
-        neverPromised
+        neverAcknowledged
             ? "it was being written when the process ended, and was never acknowledged"
             : neverWritten
                 ? "it was being written when the machine stopped"
@@ -254,7 +255,7 @@ public final class StartCheck {
     }
   }
 
-  private AshlarException refused(String what) {
-    return StartFailure.damaged(setup, what);
+  private AshlarException refused(String problem) {
+    return StartFailure.damaged(setup, problem);
   }
 }

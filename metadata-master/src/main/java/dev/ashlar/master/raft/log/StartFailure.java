@@ -24,15 +24,15 @@ public final class StartFailure {
   /**
    * The error for acknowledged state that was lost or changed.
    *
-   * @param what the damage and its location, as a sentence fragment
+   * @param problem the damage and its location, as a sentence fragment
    */
-  public static AshlarException damaged(RaftSetup setup, String what) {
+  public static AshlarException damaged(RaftSetup setup, String problem) {
     return new AshlarException(
         ErrorCode.CORRUPT,
         "Master "
             + setup.name()
             + " is damaged and cannot rejoin the cluster: "
-            + what
+            + problem
             + ". Nothing was changed. "
             + replace(setup.name()));
   }

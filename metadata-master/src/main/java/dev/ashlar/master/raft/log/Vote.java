@@ -36,15 +36,15 @@ public record Vote(long term, boolean given, int crc) {
       return null;
     }
     String term = p.getProperty("term", "");
-    String whom = p.getProperty("votedFor", "");
+    String candidate = p.getProperty("votedFor", "");
     if (!p.stringPropertyNames().equals(Set.of("term", "votedFor"))
         || !term.matches("[0-9]{1,18}")) {
       return null;
     }
-    byte[] canonical = (term + " " + whom).getBytes(StandardCharsets.UTF_8);
+    byte[] canonical = (term + " " + candidate).getBytes(StandardCharsets.UTF_8);
     return new Vote(
         Long.parseLong(term),
-        !whom.isEmpty(),
+        !candidate.isEmpty(),
         AcknowledgementFile.crc(canonical, canonical.length));
   }
 

@@ -75,15 +75,15 @@ final class ProposalBatcher implements AutoCloseable {
   }
 
   /**
-   * @param gather the longest wait for more commands after the first
+   * @param batchDelay the longest wait for more commands after the first
    * @param fatal called when submitting has failed permanently
    */
   ProposalBatcher(
-      String name, Log log, LongSupplier wallClockNs, Duration gather, FatalHandler fatal) {
+      String name, Log log, LongSupplier wallClockNs, Duration batchDelay, FatalHandler fatal) {
     this.log = log;
     this.fatal = fatal;
     this.wallClockNs = wallClockNs;
-    batchDelayNs = gather.toNanos();
+    batchDelayNs = batchDelay.toNanos();
     thread = Thread.ofPlatform().name(name + "-submit").daemon().start(this::run);
   }
 
@@ -146,10 +146,10 @@ final class ProposalBatcher implements AutoCloseable {
 
   /** Returns the next batch, which is empty if no proposal arrives within a second. */
   private List<Proposal> next() {
-    int carries = overflow == null ? 0 : 1;
-    await(1 - carries, IDLE_NS);
-    if (!queue.isEmpty() || carries > 0) {
-      awaitBatch(carries);
+    int carriedOver = overflow == null ? 0 : 1;
+    await(1 - carriedOver, IDLE_NS);
+    if (!queue.isEmpty() || carriedOver > 0) {
+      awaitBatch(carriedOver);
     }
     List<Proposal> group = new ArrayList<>();
     long bytes = 0;
@@ -168,8 +168,8 @@ final class ProposalBatcher implements AutoCloseable {
     return group;
   }
 
-  private void awaitBatch(int carries) {
-    await(answered.get() - carries, batchDelayNs);
+  private void awaitBatch(int carriedOver) {
+    await(answered.get() - carriedOver, batchDelayNs);
     answered.set(0);
   }
 

@@ -162,13 +162,16 @@ public final class RatisAdmin {
   }
 
   synchronized void add(Member member) throws AshlarException {
-    List<RaftPeer> now = peers();
-    change("add master " + member.name() + " at " + member.raftAddress(), now, with(now, member));
+    List<RaftPeer> current = peers();
+    change(
+        "add master " + member.name() + " at " + member.raftAddress(),
+        current,
+        with(current, member));
   }
 
   synchronized void remove(String member) throws AshlarException {
-    List<RaftPeer> now = peers();
-    change("remove master " + member, now, without(now, member));
+    List<RaftPeer> current = peers();
+    change("remove master " + member, current, without(current, member));
   }
 
   /**
@@ -177,8 +180,11 @@ public final class RatisAdmin {
    * new may be disjoint.
    */
   synchronized void replace(String old, Member member) throws AshlarException {
-    List<RaftPeer> now = peers();
-    change("replace master " + old + " by " + member.name(), now, with(without(now, old), member));
+    List<RaftPeer> current = peers();
+    change(
+        "replace master " + old + " by " + member.name(),
+        current,
+        with(without(current, old), member));
   }
 
   private static List<RaftPeer> with(List<RaftPeer> members, Member member) throws AshlarException {
@@ -219,24 +225,25 @@ public final class RatisAdmin {
     return rest;
   }
 
-  private void change(String what, List<RaftPeer> now, List<RaftPeer> then) throws AshlarException {
-    if (Set.copyOf(then).equals(Set.copyOf(now))) {
+  private void change(String operation, List<RaftPeer> current, List<RaftPeer> proposed)
+      throws AshlarException {
+    if (Set.copyOf(proposed).equals(Set.copyOf(current))) {
       return; // a repeated request
     }
-    for (RaftPeer p : then) {
-      if (!now.contains(p)) {
-        greet(what, p);
+    for (RaftPeer p : proposed) {
+      if (!current.contains(p)) {
+        requireReachable(operation, p);
       }
     }
-    awaitMajority(what, now, then);
+    awaitMajority(operation, current, proposed);
     SetConfigurationRequest.Arguments arguments =
         SetConfigurationRequest.Arguments.newBuilder()
-            .setServersInCurrentConf(now)
-            .setServersInNewConf(then)
+            .setServersInCurrentConf(current)
+            .setServersInNewConf(proposed)
             .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
             .build();
     check(
-        what,
+        operation,
         () ->
             server.setConfiguration(
                 new SetConfigurationRequest(
@@ -252,7 +259,7 @@ public final class RatisAdmin {
    * address for a long time and block other membership changes. The check retries, because a
    * starting master opens that port shortly after its client port.
    */
-  private void greet(String what, RaftPeer member) throws AshlarException {
+  private void requireReachable(String operation, RaftPeer member) throws AshlarException {
     long start = System.nanoTime();
     try (PeerLink link =
         new PeerLink(member.getId().toString(), member.getAddress(), credentials)) {
@@ -265,7 +272,7 @@ public final class RatisAdmin {
             throw new AshlarException(
                 ErrorCode.INVALID,
                 "Cannot "
-                    + what
+                    + operation
                     + ": no master answers on the Raft port "
                     + member.getAddress()
                     + " ("
@@ -286,21 +293,22 @@ public final class RatisAdmin {
    * suffices. A new member has already been contacted, and Ratis starts the change only once it has
    * caught up.
    */
-  private void awaitMajority(String what, List<RaftPeer> now, List<RaftPeer> then)
+  private void awaitMajority(String operation, List<RaftPeer> current, List<RaftPeer> proposed)
       throws AshlarException {
-    List<String> behind = behind(then.stream().filter(now::contains).toList());
-    Set<String> heard = respondedWithin(ANSWER_WAIT.toMillis());
-    boolean goes =
-        now.stream().anyMatch(p -> !then.contains(p) && heard.contains(p.getId().toString()));
+    List<String> behind = behind(proposed.stream().filter(current::contains).toList());
+    Set<String> responsive = respondedWithin(ANSWER_WAIT.toMillis());
+    boolean removesLiveMember =
+        current.stream()
+            .anyMatch(p -> !proposed.contains(p) && responsive.contains(p.getId().toString()));
     if (behind.isEmpty()
-        || !goes && 2 * behind.size() < then.size()
+        || !removesLiveMember && 2 * behind.size() < proposed.size()
         || !division.getInfo().isLeader()) {
       return; // on a follower, Ratis reports the error
     }
     throw new AshlarException(
         ErrorCode.INVALID,
         "Cannot "
-            + what
+            + operation
             + " now: "
             + String.join(", ", behind)
             + " is unreachable or still catching up, and the remaining masters need it. Restart or replace it first");
@@ -331,13 +339,14 @@ public final class RatisAdmin {
     List<String> behind;
     do {
       pause();
-      Set<String> heard = respondedWithin(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
+      Set<String> responsive =
+          respondedWithin(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
       Map<String, Long> committed = committed();
       behind =
           members.stream()
               .filter(p -> !p.getId().equals(division.getId()))
               .map(p -> p.getId().toString())
-              .filter(p -> !heard.contains(p) || committed.getOrDefault(p, -1L) < decided)
+              .filter(p -> !responsive.contains(p) || committed.getOrDefault(p, -1L) < decided)
               .toList();
     } while (!behind.isEmpty()
         && division.getInfo().isLeader()
@@ -376,18 +385,19 @@ public final class RatisAdmin {
     RaftClientReply run() throws IOException;
   }
 
-  private static void check(String what, Call call) throws AshlarException {
+  private static void check(String operation, Call call) throws AshlarException {
     try {
       RaftClientReply reply = call.run();
       if (!reply.isSuccess()) {
         ErrorCode code =
             reply.getNotLeaderException() != null ? ErrorCode.NOT_LEADER : ErrorCode.UNAVAILABLE;
-        throw new AshlarException(code, "Cannot " + what + ": " + reply.getException());
+        throw new AshlarException(code, "Cannot " + operation + ": " + reply.getException());
       }
     } catch (AshlarException e) {
       throw e;
     } catch (IOException e) {
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "Cannot " + what + ": " + e.getMessage(), e);
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "Cannot " + operation + ": " + e.getMessage(), e);
     }
   }
 

@@ -70,8 +70,8 @@ public final class RatisCompatibility {
   }
 
   private static void requireReplaced(Class<?> type) throws AshlarException {
-    String ours = origin(RatisCompatibility.class);
-    if (!origin(type).equals(ours)) {
+    String ownOrigin = origin(RatisCompatibility.class);
+    if (!origin(type).equals(ownOrigin)) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "The class path is in the wrong order: "
@@ -79,7 +79,7 @@ public final class RatisCompatibility {
               + " comes from "
               + origin(type)
               + ", but the master needs its own version. Put "
-              + ours
+              + ownOrigin
               + " before it");
     }
   }

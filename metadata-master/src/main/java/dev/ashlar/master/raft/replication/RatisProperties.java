@@ -18,8 +18,8 @@ import org.apache.ratis.util.TimeDuration;
 /** Builds the Ratis configuration. Reads are not configured, because Ratis reads are never used. */
 final class RatisProperties {
 
-  private static final long FIRST_MS = 300;
-  private static final long FIRST_TURN_MS = 1000;
+  private static final long FIRST_TIMEOUT_MS = 300;
+  private static final long FIRST_TIMEOUT_STEP_MS = 1000;
 
   private RatisProperties() {}
 
@@ -52,9 +52,9 @@ final class RatisProperties {
     // At startup there is no leader to wait for. Masters that start together are slow at first, so
     // their first timeouts are staggered by rank to avoid split votes. A candidate also waits this
     // long for replies.
-    long turn = FIRST_MS + rank * FIRST_TURN_MS;
-    Rpc.setFirstElectionTimeoutMin(p, millis(turn));
-    Rpc.setFirstElectionTimeoutMax(p, millis(turn + 100));
+    long firstTimeoutMs = FIRST_TIMEOUT_MS + rank * FIRST_TIMEOUT_STEP_MS;
+    Rpc.setFirstElectionTimeoutMin(p, millis(firstTimeoutMs));
+    Rpc.setFirstElectionTimeoutMax(p, millis(firstTimeoutMs + 100));
   }
 
   private static void log(RaftProperties p, RaftSettings s) {

@@ -118,13 +118,13 @@ public final class RatisReplicator implements Replicator {
     awaitLeaseExpiry(
         Collections.max(List.of(setup.settings().timeoutMin(), ElectionTimeouts.MAX_TRUSTED)));
     ElectionTimeouts timeouts = new ElectionTimeouts(setup.settings().timeoutMin());
-    AcknowledgementFile promises;
+    AcknowledgementFile acknowledgements;
     try {
-      promises = AcknowledgementFile.open(setup.dir());
+      acknowledgements = AcknowledgementFile.open(setup.dir());
     } catch (IOException | RuntimeException e) {
       throw openFailure(setup, e);
     }
-    LogStateMachine machine = new LogStateMachine(setup, promises, applier, fatal);
+    LogStateMachine machine = new LogStateMachine(setup, acknowledgements, applier, fatal);
     RaftServer server = null;
     try {
       machine.check();
@@ -137,7 +137,7 @@ public final class RatisReplicator implements Replicator {
       boolean interrupted = Thread.interrupted(); // a pending interrupt would cut the cleanup short
       machine.stopping();
       closeQuietly(server);
-      promises.close();
+      acknowledgements.close();
       if (interrupted) {
         Thread.currentThread().interrupt();
       }
@@ -165,8 +165,8 @@ public final class RatisReplicator implements Replicator {
    * longer than the lease.
    */
   private static void awaitLeaseExpiry(Duration timeout) throws AshlarException {
-    Instant born = ProcessHandle.current().info().startInstant().orElseGet(Instant::now);
-    Duration rest = timeout.minus(Duration.between(born, Instant.now()));
+    Instant processStart = ProcessHandle.current().info().startInstant().orElseGet(Instant::now);
+    Duration rest = timeout.minus(Duration.between(processStart, Instant.now()));
     if (rest.isPositive()) {
       try {
         TimeUnit.NANOSECONDS.sleep(Math.min(rest.toNanos(), timeout.toNanos()));
@@ -314,21 +314,22 @@ public final class RatisReplicator implements Replicator {
     }
   }
 
-  private void startHandOver(String why) {
-    Thread.ofPlatform().name(setup.name() + "-hand-over").daemon().start(() -> handOver(why));
+  private void startHandOver(String reason) {
+    Thread.ofPlatform().name(setup.name() + "-hand-over").daemon().start(() -> handOver(reason));
   }
 
   /** Transfers leadership to the first master that accepts, in name order after this one. */
-  private void handOver(String why) {
+  private void handOver(String reason) {
     List<String> successors = new ArrayList<>(reachable());
     successors.sort(Comparator.comparing(successor -> successor.compareTo(setup.name()) < 0));
     for (String successor : successors) {
       if (division.getInfo().isLeader()) {
         try {
           admin.transfer(successor);
-          LOG.warn("{} transferred leadership to {}: {}", setup.name(), successor, why);
+          LOG.warn("{} transferred leadership to {}: {}", setup.name(), successor, reason);
         } catch (AshlarException e) { // try the next master
-          LOG.warn("{} could not transfer leadership ({}): {}", setup.name(), why, e.getMessage());
+          LOG.warn(
+              "{} could not transfer leadership ({}): {}", setup.name(), reason, e.getMessage());
         }
       }
     }

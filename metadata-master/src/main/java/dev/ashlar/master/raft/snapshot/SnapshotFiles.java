@@ -132,9 +132,10 @@ public final class SnapshotFiles {
    * intact increments that follow it without a gap. Empty if no full copy is intact.
    */
   public static List<Snapshot> chain(List<Snapshot> newestFirst) {
-    List<Snapshot> sound = newestFirst.stream().filter(s -> s.fault == null).toList();
-    List<Snapshot> chain = new ArrayList<>(sound.stream().filter(Snapshot::full).limit(1).toList());
-    for (Snapshot s : sound.reversed()) {
+    List<Snapshot> intact = newestFirst.stream().filter(s -> s.fault == null).toList();
+    List<Snapshot> chain =
+        new ArrayList<>(intact.stream().filter(Snapshot::full).limit(1).toList());
+    for (Snapshot s : intact.reversed()) {
       if (!chain.isEmpty() && s.index > end(chain) && s.from <= end(chain) + 1) {
         chain.add(s);
       }

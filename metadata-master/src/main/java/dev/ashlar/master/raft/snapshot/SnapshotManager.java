@@ -77,7 +77,7 @@ public final class SnapshotManager implements AutoCloseable {
   /** The highest snapshot index that was reported to Ratis. It must never decrease. */
   private volatile long reported = -1;
 
-  private record Failure(String why, long atNs) {}
+  private record Failure(String reason, long atNs) {}
 
   /** Measures the free space of a directory's file system. */
   @FunctionalInterface
@@ -90,7 +90,7 @@ public final class SnapshotManager implements AutoCloseable {
       SnapshotStorage storage,
       LmdbStore store,
       LogApplier applier,
-      FreeSpace room) {
+      FreeSpace freeSpace) {
     name = setup.name();
     logDir = StartCheck.current(setup);
     work = setup.dir().resolve(WORK);
@@ -98,7 +98,7 @@ public final class SnapshotManager implements AutoCloseable {
     this.storage = storage;
     this.store = store;
     this.applier = applier;
-    this.freeSpace = room;
+    this.freeSpace = freeSpace;
   }
 
   /**
@@ -276,7 +276,7 @@ public final class SnapshotManager implements AutoCloseable {
   /** Returns why the last snapshot failed, as a sentence fragment, or null if it did not. */
   public @Nullable String failure() {
     Failure f = failure;
-    return f == null ? null : f.why;
+    return f == null ? null : f.reason;
   }
 
   /** Asks for a copy that reaches this entry, even if the last one has just failed. */

@@ -41,11 +41,11 @@ record SnapshotPolicy(RaftSettings settings) {
    * @param increments whether they may be used; without them only a copy shortens the log
    */
   boolean copyDue(long entries, long logBytes, long storeBytes, boolean increments) {
-    boolean many = entries >= settings.snapshotThreshold();
+    boolean thresholdReached = entries >= settings.snapshotThreshold();
     if (!increments) {
-      return many;
+      return thresholdReached;
     }
-    return (many || logBytes >= (long) SEGMENTS_PER_COPY * settings.segmentBytes())
+    return (thresholdReached || logBytes >= (long) SEGMENTS_PER_COPY * settings.segmentBytes())
         && logBytes * COPIED_PER_LOGGED >= storeBytes;
   }
 }

@@ -44,11 +44,11 @@ public final class PeerLink implements Closeable {
   /** Used by one thread at a time. Any thread may close it, which aborts the pending call. */
   private final class Connection {
     private final Socket socket = new Socket();
-    private final PeerSocket secured = new PeerSocket(socket, credentials);
+    private final PeerSocket peerSocket = new PeerSocket(socket, credentials);
     private final InputStream in;
     private final OutputStream out;
     private volatile long deadlineNs;
-    private volatile boolean ended;
+    private volatile boolean aborted;
 
     Connection() throws IOException {
       try {
@@ -56,7 +56,7 @@ public final class PeerLink implements Closeable {
         socket.setKeepAlive(true);
         // Resolve the name on each connect, in case the master has moved.
         socket.connect(new InetSocketAddress(host, port), CONNECT_MS);
-        Socket stream = secured.authenticate(true, handshakes);
+        Socket stream = peerSocket.authenticate(true, handshakes);
         socket.setSoTimeout(CONNECT_MS);
         out = stream.getOutputStream();
         PeerMessage.greet(out);
@@ -76,12 +76,12 @@ public final class PeerLink implements Closeable {
 
     /** Aborts the pending request, which is then not retried. */
     void end() {
-      ended = true;
+      aborted = true;
       close();
     }
 
     void close() {
-      secured.close();
+      peerSocket.close();
     }
   }
 
@@ -145,14 +145,14 @@ public final class PeerLink implements Closeable {
       throws IOException {
     Connection c;
     while ((c = idle.poll()) != null) {
-      if (c.secured.isOutdated()) {
+      if (c.peerSocket.isOutdated()) {
         c.close();
         continue;
       }
       try {
         return call(c, kind, message, deadlineNs);
       } catch (IOException e) {
-        if (c.ended) {
+        if (c.aborted) {
           throw e;
         }
       }
@@ -176,7 +176,7 @@ public final class PeerLink implements Closeable {
     } finally {
       busy.remove(c); // before another thread can take it from the pool
     }
-    if (!c.ended) {
+    if (!c.aborted) {
       idle.push(c);
     }
     if (closed) {

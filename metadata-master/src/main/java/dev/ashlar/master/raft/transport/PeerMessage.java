@@ -78,8 +78,8 @@ public record PeerMessage(byte kind, byte[] body) {
     out.write(frame);
   }
 
-  static void refuse(OutputStream out, String why) throws IOException {
-    byte[] text = why.getBytes(StandardCharsets.UTF_8);
+  static void refuse(OutputStream out, String reason) throws IOException {
+    byte[] text = reason.getBytes(StandardCharsets.UTF_8);
     byte[] frame = frame(REFUSAL, text.length);
     System.arraycopy(text, 0, frame, HEAD_BYTES, text.length);
     out.write(frame);

@@ -191,13 +191,13 @@ public final class PeerRpc implements RaftServerRpc {
       throws IOException {
     Object mark = new Object();
     unwritten.add(mark); // must precede the term check in Ratis: see requestVote
-    boolean begun = false;
+    boolean started = false;
     try {
       CompletableFuture<AppendEntriesReplyProto> appending = raft.appendEntriesAsync(request);
-      begun = true;
+      started = true;
       return appending.whenComplete((reply, e) -> unwritten.remove(mark));
     } finally {
-      if (!begun) {
+      if (!started) {
         unwritten.remove(mark); // Ratis is starting or installing a snapshot
       }
     }
