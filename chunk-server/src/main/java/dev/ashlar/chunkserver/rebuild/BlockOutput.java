@@ -31,10 +31,15 @@ final class BlockOutput implements AutoCloseable {
   private final BoundedWait wait;
   private final int[] crcs;
   private long length;
+
+  /** The range whose write is in flight. */
   private @Nullable Range pending;
+
+  /** The range that {@link #add} owns but has not made pending, so that close releases it. */
   private @Nullable Range last;
-  private final List<ByteBuf> whole = new ArrayList<>();
-  private CompletableFuture<?> latest = CompletableFuture.completedFuture(null);
+
+  private final List<ByteBuf> replacementRanges = new ArrayList<>();
+  private CompletableFuture<?> lastOperation = CompletableFuture.completedFuture(null);
 
   /** A range of the block, the means to retry its write, and the result of the first attempt. */
   private record Range(
@@ -60,15 +65,16 @@ final class BlockOutput implements AutoCloseable {
    *     sealed then
    */
   void add(ByteBuf range) throws AshlarException {
-    int[] mine = Checksums.slices(range.nioBuffer());
+    int[] rangeCrcs = Checksums.slices(range.nioBuffer());
     // A rebuild holds no lease and uses epoch 0. Any other epoch could fence out a live writer of
     // the next version.
     BlockWrite write =
-        new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, length, mine);
+        new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, length, rangeCrcs);
     Supplier<CompletableFuture<Long>> attempt = () -> track(disk.write(write, range.nioBuffer()));
     last = new Range(range, attempt, CompletableFuture.completedFuture(length));
     finishPending();
-    System.arraycopy(mine, 0, crcs, (int) (length / BlockLayout.SLICE_BYTES), mine.length);
+    System.arraycopy(
+        rangeCrcs, 0, crcs, (int) (length / BlockLayout.SLICE_BYTES), rangeCrcs.length);
     length += range.readableBytes();
     if (length == plan.length()) {
       requireCommittedRoot(plan, Checksums.root(crcs, crcs.length, length), "would be");
@@ -107,13 +113,13 @@ final class BlockOutput implements AutoCloseable {
    */
   void replace(Deque<ByteBuf> ranges) throws AshlarException {
     while (!ranges.isEmpty()) {
-      whole.add(ranges.remove());
+      replacementRanges.add(ranges.remove());
     }
     int slices = 0;
-    for (ByteBuf range : whole) {
-      int[] some = Checksums.slices(range.nioBuffer());
-      System.arraycopy(some, 0, crcs, slices, some.length);
-      slices += some.length;
+    for (ByteBuf range : replacementRanges) {
+      int[] rangeCrcs = Checksums.slices(range.nioBuffer());
+      System.arraycopy(rangeCrcs, 0, crcs, slices, rangeCrcs.length);
+      slices += rangeCrcs.length;
     }
     requireCommittedRoot(plan, Checksums.root(crcs, crcs.length, plan.length()), "would be");
     BlockWrite write = new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, 0, crcs);
@@ -121,12 +127,15 @@ final class BlockOutput implements AutoCloseable {
         retryWhileBusy(() ->
             track(
                 disk.replace(
-                    write, whole.stream().map(ByteBuf::nioBuffer).toArray(ByteBuffer[]::new))));
+                    write,
+                    replacementRanges.stream()
+                        .map(ByteBuf::nioBuffer)
+                        .toArray(ByteBuffer[]::new))));
     requireCommittedRoot(plan, sealed.root(), "is");
   }
 
   private <T> CompletableFuture<T> track(CompletableFuture<T> future) {
-    latest = future;
+    lastOperation = future;
     return future;
   }
 
@@ -164,13 +173,13 @@ final class BlockOutput implements AutoCloseable {
   /** Releases the buffers as soon as the disk no longer reads them. */
   @Override
   public void close() {
-    for (ByteBuf range : whole) {
-      var _ = latest.whenComplete((_, _) -> range.release());
+    for (ByteBuf range : replacementRanges) {
+      var _ = lastOperation.whenComplete((_, _) -> range.release());
     }
-    whole.clear();
+    replacementRanges.clear();
     for (Range r : new @Nullable Range[] {pending, last}) {
       if (r != null) {
-        var _ = latest.whenComplete((_, _) -> r.bytes().release());
+        var _ = lastOperation.whenComplete((_, _) -> r.bytes().release());
       }
     }
     pending = null;

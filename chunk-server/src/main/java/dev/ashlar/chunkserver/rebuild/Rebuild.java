@@ -142,11 +142,12 @@ public final class Rebuild {
     try {
       sources.open();
     } catch (AshlarException e) {
-      List<Source> some = sources.verified();
-      if (some.isEmpty() || some.getFirst().index() != plan.task().block().index()) {
+      List<Source> verifiedSources = sources.verified();
+      if (verifiedSources.isEmpty()
+          || verifiedSources.getFirst().index() != plan.task().block().index()) {
         throw e;
       }
-      damaged = some;
+      damaged = verifiedSources;
     }
   }
 
@@ -195,18 +196,18 @@ public final class Rebuild {
    * and may be needed to rebuild other blocks, or this one in a later attempt.
    */
   private long replace() throws AshlarException {
-    Deque<ByteBuf> made = new ArrayDeque<>();
+    Deque<ByteBuf> decodedRanges = new ArrayDeque<>();
     try {
-      decodeAll(made::add);
+      decodeAll(decodedRanges::add);
       if (inspectLocalCopy() == LocalCopy.GOOD) {
         return 0; // the first check was a transient read error
       }
       try (BlockOutput out = new BlockOutput(plan, disk, wait)) {
-        out.replace(made);
+        out.replace(decodedRanges);
         return plan.length();
       }
     } finally {
-      made.forEach(ByteBuf::release);
+      decodedRanges.forEach(ByteBuf::release);
     }
   }
 
@@ -238,8 +239,8 @@ public final class Rebuild {
 
   /** Decodes one range of the block into a buffer that the caller owns. */
   private ByteBuf decodeRange(RangeRead range) throws AshlarException {
-    List<Source> some = damaged;
-    if (some == null) {
+    List<Source> verifiedSources = damaged;
+    if (verifiedSources == null) {
       try {
         Map<Integer, ByteBuffer> bytes = new HashMap<>();
         for (int slot = 0; slot < plan.needed(); slot++) {
@@ -251,11 +252,11 @@ public final class Rebuild {
         if (!sources.exhausted()) {
           throw e;
         }
-        some = sources.verified();
-        damaged = some;
+        verifiedSources = sources.verified();
+        damaged = verifiedSources;
       }
     }
-    return decodeBySlice(range, some);
+    return decodeBySlice(range, verifiedSources);
   }
 
   /**
@@ -263,26 +264,26 @@ public final class Rebuild {
    * several blocks.
    */
   private ByteBuf decodeBySlice(RangeRead range, List<Source> from) throws AshlarException {
-    ByteBuf made = PooledByteBufAllocator.DEFAULT.directBuffer(range.length, range.length);
+    ByteBuf output = PooledByteBufAllocator.DEFAULT.directBuffer(range.length, range.length);
     boolean done = false;
     try {
-      while (made.isWritable()) {
-        long offset = range.offset + made.writerIndex();
-        int length = Math.min(BlockLayout.SLICE_BYTES, made.writableBytes());
+      while (output.isWritable()) {
+        long offset = range.offset + output.writerIndex();
+        int length = Math.min(BlockLayout.SLICE_BYTES, output.writableBytes());
         try (RangeRead slice = new RangeRead(plan, peers, wait, offset, length)) {
-          decodeBySlice(slice, from, made);
+          decodeBySlice(slice, from, output);
         }
       }
       done = true;
-      return made;
+      return output;
     } finally {
       if (!done) {
-        made.release();
+        output.release();
       }
     }
   }
 
-  private void decodeBySlice(RangeRead slice, List<Source> from, ByteBuf made)
+  private void decodeBySlice(RangeRead slice, List<Source> from, ByteBuf output)
       throws AshlarException {
     Map<Integer, ByteBuffer> bytes = new HashMap<>();
     List<String> failures = new ArrayList<>();
@@ -290,7 +291,7 @@ public final class Rebuild {
       try {
         ByteBuffer taken = slice.take(s);
         if (s.index() == plan.task().block().index()) {
-          made.writeBytes(taken);
+          output.writeBytes(taken);
           return;
         }
         bytes.put(s.index(), taken);
@@ -302,7 +303,7 @@ public final class Rebuild {
       }
       if (bytes.size() == plan.needed()) {
         ByteBuf decoded = decode(bytes, slice.length);
-        made.writeBytes(decoded);
+        output.writeBytes(decoded);
         decoded.release();
         return;
       }
@@ -327,7 +328,7 @@ public final class Rebuild {
       present[i] = plan.lengths()[i] == 0;
     }
     List<ByteBuf> padded = new ArrayList<>();
-    ByteBuf made = PayloadPool.buffer(length);
+    ByteBuf output = PayloadPool.buffer(length);
     boolean done = false;
     try {
       bytes.forEach((index, taken) -> {
@@ -335,15 +336,15 @@ public final class Rebuild {
         shards[index] = shard(taken, length, padded);
       });
       int wanted = plan.task().block().index();
-      shards[wanted] = MemorySegment.ofBuffer(made.nioBuffer(0, length));
+      shards[wanted] = MemorySegment.ofBuffer(output.nioBuffer(0, length));
       code.reconstruct(shards, present, new int[] {wanted}, length);
-      made.writerIndex(length);
+      output.writerIndex(length);
       done = true;
-      return made;
+      return output;
     } finally {
       padded.forEach(ByteBuf::release);
       if (!done) {
-        made.release();
+        output.release();
       }
     }
   }
@@ -376,11 +377,11 @@ public final class Rebuild {
     return MemorySegment.ofBuffer(copy.nioBuffer());
   }
 
-  private void dropStaged(AshlarException why) {
+  private void dropStaged(AshlarException cause) {
     try {
       dropStaged();
     } catch (AshlarException e) {
-      why.addSuppressed(e);
+      cause.addSuppressed(e);
     }
   }
 }

@@ -86,8 +86,8 @@ public record RebuildPlan(
     }
   }
 
-  private static AshlarException invalid(Task.Rebuild task, String what) {
-    return new AshlarException(ErrorCode.INVALID, "The rebuild of " + task.block() + " " + what);
+  private static AshlarException invalid(Task.Rebuild task, String problem) {
+    return new AshlarException(ErrorCode.INVALID, "The rebuild of " + task.block() + " " + problem);
   }
 
   /**

@@ -43,12 +43,12 @@ final class SourceSet {
   void open() throws AshlarException {
     record Asked(int index, CompletableFuture<BlockInfo> answer) {}
     while (inUse.size() < plan.needed()) {
-      List<Asked> asked = new ArrayList<>();
+      List<Asked> requests = new ArrayList<>();
       for (int n = inUse.size(); n < plan.needed(); n++) {
         int i = takeSpare();
-        asked.add(new Asked(i, requestChecksums(i)));
+        requests.add(new Asked(i, requestChecksums(i)));
       }
-      for (Asked a : asked) {
+      for (Asked a : requests) {
         try {
           inUse.add(use(a.index(), a.answer()));
         } catch (AshlarException e) {
@@ -67,8 +67,8 @@ final class SourceSet {
    *
    * @throws AshlarException if no spare is left; the message lists every failure
    */
-  void replace(int slot, AshlarException why) throws AshlarException {
-    recordFailure(inUse.get(slot).index(), why);
+  void replace(int slot, AshlarException cause) throws AshlarException {
+    recordFailure(inUse.get(slot).index(), cause);
     while (true) {
       int i = takeSpare();
       try {

@@ -44,8 +44,8 @@ public final class DiskScrub {
   private final ScrubPace pace;
   private final long bytesPerSecond;
   private final LongSupplier clockMs;
-  private final Predicate<BadBlock> bad;
-  private final KnownDamage known = new KnownDamage();
+  private final Predicate<BadBlock> damageListener;
+  private final KnownDamage knownDamage = new KnownDamage();
   private final BlockCursor round;
   private final BlockCursor fullPassCursor;
   private ScrubState state;
@@ -63,7 +63,8 @@ public final class DiskScrub {
    * @param directory the disk's directory, where the progress is saved
    * @param bytesPerSecond the maximum read rate, however late the round is
    * @param clockMs ms since 1970, never set back while this runs
-   * @param bad receives damaged blocks; if it returns false, the block is offered again later
+   * @param damageListener receives damaged blocks; if it returns false, the block is offered again
+   *     later
    */
   public DiskScrub(
       Path directory,
@@ -71,13 +72,13 @@ public final class DiskScrub {
       Duration period,
       long bytesPerSecond,
       LongSupplier clockMs,
-      Predicate<BadBlock> bad) {
+      Predicate<BadBlock> damageListener) {
     this.directory = directory;
     this.store = store;
     this.pace = new ScrubPace(period.toMillis());
     this.bytesPerSecond = bytesPerSecond;
     this.clockMs = clockMs;
-    this.bad = bad;
+    this.damageListener = damageListener;
     round = new BlockCursor(store);
     fullPassCursor = new BlockCursor(store);
     state = ScrubState.fresh(clockMs.getAsLong());
@@ -114,12 +115,12 @@ public final class DiskScrub {
 
   /** Blocks found damaged and not yet seen repaired. */
   public int damagedBlocks() {
-    return known.size();
+    return knownDamage.size();
   }
 
   /** When to call {@link #step} next, ms since 1970. */
   public long nextMs() {
-    return Math.max(notBeforeMs, Math.min(known.nextMs(), nextBlockMs()));
+    return Math.max(notBeforeMs, Math.min(knownDamage.nextMs(), nextBlockMs()));
   }
 
   private long nextBlockMs() {
@@ -166,7 +167,7 @@ public final class DiskScrub {
    */
   public void damaged(BlockKey block) {
     long now = clockMs.getAsLong();
-    if (!known.add(block, now)) {
+    if (!knownDamage.add(block, now)) {
       return;
     }
     FullPass s = state.search();
@@ -187,10 +188,10 @@ public final class DiskScrub {
    */
   public void step() throws AshlarException {
     long now = clockMs.getAsLong();
-    BlockKey again = known.next(now);
+    BlockKey due = knownDamage.next(now);
     FullPass search = state.search();
-    if (again != null) {
-      recheck(again, now);
+    if (due != null) {
+      recheck(due, now);
     } else if (search != null) {
       search(search, now);
     } else if (nextBlockMs() <= now) {
@@ -205,7 +206,7 @@ public final class DiskScrub {
   private void search(FullPass search, long now) throws AshlarException {
     BlockEntry next = fullPassCursor.next(search.after());
     if (next == null) {
-      LOG.info("Finished a full scrub of {}: {} damaged blocks", directory, known.size());
+      LOG.info("Finished a full scrub of {}: {} damaged blocks", directory, knownDamage.size());
       fullPassCursor.restart();
       round.restart();
       state = state.searched(search, now);
@@ -254,7 +255,7 @@ public final class DiskScrub {
       if (e.code() != ErrorCode.VERSION_GONE) {
         throw e;
       }
-      known.remove(block);
+      knownDamage.remove(block);
       recheckNext(block, now);
     }
   }
@@ -270,7 +271,7 @@ public final class DiskScrub {
     }
     BlockKey next = after.getFirst().block();
     if (next.chunk() == gone.chunk() && next.index() == gone.index()) {
-      known.add(next, now);
+      knownDamage.add(next, now);
       chargeRateLimit(after.getFirst().length(), now);
       check(next, now);
     }
@@ -296,15 +297,15 @@ public final class DiskScrub {
       return false;
     }
     if (found.isEmpty()) {
-      known.remove(block);
+      knownDamage.remove(block);
       return true;
     }
     damaged(block);
-    boolean told = bad.test(found.getFirst());
-    if (!told) {
+    boolean reported = damageListener.test(found.getFirst());
+    if (!reported) {
       notBeforeMs = Math.max(notBeforeMs, now + RETRY_MS);
     }
-    return told;
+    return reported;
   }
 
   private void warnIfOverdue(long now) {

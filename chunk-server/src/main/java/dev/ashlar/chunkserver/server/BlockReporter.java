@@ -103,8 +103,8 @@ final class BlockReporter {
     reported.forEach(b -> reportedByKey.put(b.block(), b));
     List<BlockKey> same = new ArrayList<>();
     for (BlockKey key : verdict) {
-      BlockEntry was = reportedByKey.get(key);
-      if (was != null && unchanged(store, was)) {
+      BlockEntry reportedEntry = reportedByKey.get(key);
+      if (reportedEntry != null && unchanged(store, reportedEntry)) {
         same.add(key);
       }
     }
@@ -123,13 +123,14 @@ final class BlockReporter {
     LOG.info("Deleted {} unreferenced blocks from disk {}", garbage.size(), DiskName.id(disk));
   }
 
-  private static boolean unchanged(BlockStore store, BlockEntry was) throws AshlarException {
+  private static boolean unchanged(BlockStore store, BlockEntry reportedEntry)
+      throws AshlarException {
     try {
-      BlockInfo now = store.stat(was.block());
-      return now.epoch() == was.epoch()
-          && now.sealed() == was.sealed()
-          && now.length() == was.length()
-          && now.root() == was.root();
+      BlockInfo now = store.stat(reportedEntry.block());
+      return now.epoch() == reportedEntry.epoch()
+          && now.sealed() == reportedEntry.sealed()
+          && now.length() == reportedEntry.length()
+          && now.root() == reportedEntry.root();
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.VERSION_GONE) {
         return false;

@@ -73,7 +73,7 @@ final class ChunkHandler implements RpcHandler {
   private final Consumer<DiskBlock> suspects;
   private final PerDiskExecutor lookups;
   private final BackgroundReads backgroundReads;
-  private final RateLimitedLog quiet;
+  private final RateLimitedLog refusalLog;
   private final AuditLog audit;
   private final RpcSender servers;
   private final World world;
@@ -101,7 +101,7 @@ final class ChunkHandler implements RpcHandler {
     this.gate = gate;
     this.disks = disks;
     this.load = load;
-    quiet = new RateLimitedLog(LOG, TimeUnit.SECONDS.toNanos(10), world::nanoTime);
+    refusalLog = new RateLimitedLog(LOG, TimeUnit.SECONDS.toNanos(10), world::nanoTime);
     lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
     backgroundReads = new BackgroundReads(server, window, world);
   }
@@ -174,7 +174,7 @@ final class ChunkHandler implements RpcHandler {
         throw new AshlarException(
             ErrorCode.INVALID, "A write to " + w.block() + " has a negative offset, keep or base");
       }
-      BlockWrite where =
+      BlockWrite blockWrite =
           new BlockWrite(
               w.block(),
               w.group(),
@@ -189,13 +189,13 @@ final class ChunkHandler implements RpcHandler {
       answer =
           w.seal()
               ? disk.writeQueue()
-                  .submit(bytes, () -> store.writeAndSeal(where, payload.nioBuffers()))
+                  .submit(bytes, () -> store.writeAndSeal(blockWrite, payload.nioBuffers()))
               : disk.writeQueue()
                   .submit(
                       bytes,
                       () ->
                           store
-                              .write(where, payload.nioBuffers())
+                              .write(blockWrite, payload.nioBuffers())
                               .thenApply(ChunkReply.Written::new));
     } catch (AshlarException e) {
       payload.release();
@@ -343,10 +343,10 @@ final class ChunkHandler implements RpcHandler {
     boolean passed = false;
     try {
       DiskBlock block = new DiskBlock(r.disk(), r.block());
-      ChunkReply.BlockData about =
+      ChunkReply.BlockData header =
           new ChunkReply.BlockData(bytes.offset(), bytes.crcs(), bytes.blockLength());
       if (bytes.length() <= MAX_COPIED_BYTES) {
-        request.reply(about, copy(block, bytes));
+        request.reply(header, copy(block, bytes));
         return;
       }
       load(block, bytes);
@@ -355,7 +355,7 @@ final class ChunkHandler implements RpcHandler {
               .map(e -> new FileSlice(e.channel(), e.position(), e.length()))
               .toList();
       request.reply(
-          about,
+          header,
           slices,
           failure -> {
             bytes.close();
@@ -376,7 +376,7 @@ final class ChunkHandler implements RpcHandler {
    * does not.
    */
   private void load(DiskBlock block, BlockBytes bytes) throws AshlarException {
-    reading(
+    runRead(
         block,
         () -> {
           for (FileExtent e : bytes.extents()) {
@@ -389,7 +389,7 @@ final class ChunkHandler implements RpcHandler {
     ByteBuf copy = PooledByteBufAllocator.DEFAULT.directBuffer(bytes.length());
     boolean whole = false;
     try {
-      reading(
+      runRead(
           block,
           () -> {
             for (FileExtent e : bytes.extents()) {
@@ -410,7 +410,7 @@ final class ChunkHandler implements RpcHandler {
     void run() throws IOException;
   }
 
-  private void reading(DiskBlock block, Reading work) throws AshlarException {
+  private void runRead(DiskBlock block, Reading work) throws AshlarException {
     try {
       work.run();
     } catch (ClosedChannelException e) {
@@ -520,7 +520,8 @@ final class ChunkHandler implements RpcHandler {
       }
       switch (e.code()) {
         case BAD_TOKEN, STALE_EPOCH, INVALID, CORRUPT, CONFLICT ->
-            quiet.warn(server + " refused a request of " + request.peer() + ": " + e.getMessage());
+            refusalLog.warn(
+                server + " refused a request of " + request.peer() + ": " + e.getMessage());
         default ->
             LOG.debug(
                 "{} could not do a request of {}: {}", server, request.peer(), e.getMessage());

@@ -49,8 +49,8 @@ public final class ChunkServer implements AutoCloseable {
   private final String listenHost;
   private final long startedMs;
   private final Deque<Part> parts = new ArrayDeque<>();
-  private final Set<Long> reporting = ConcurrentHashMap.newKeySet();
-  private final Set<Long> joining = ConcurrentHashMap.newKeySet();
+  private final Set<Long> reportingDisks = ConcurrentHashMap.newKeySet();
+  private final Set<Long> adoptingDisks = ConcurrentHashMap.newKeySet();
   private final Set<ChunkHandler.DiskBlock> suspects = ConcurrentHashMap.newKeySet();
   private final TokenVerifier gate;
   private final RevocationFeed revocations;
@@ -355,7 +355,7 @@ public final class ChunkServer implements AutoCloseable {
     for (ServedDisk d : disks.all()) {
       d.scrub().request(orders.scrubRequest());
       if (d.isUnbound()) {
-        submitOnce(joining, d.id(), d::adopt);
+        submitOnce(adoptingDisks, d.id(), d::adopt);
       }
       // A stamp that the leader has not seen yet must not be overwritten.
       boolean seen = reported.stream().anyMatch(r -> r.disk() == d.id() && r.history() != null);
@@ -445,7 +445,7 @@ public final class ChunkServer implements AutoCloseable {
 
   private void report(long disk) {
     submitOnce(
-        reporting,
+        reportingDisks,
         disk,
         () -> {
           try {

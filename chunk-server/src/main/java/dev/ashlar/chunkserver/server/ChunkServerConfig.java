@@ -75,10 +75,10 @@ public record ChunkServerConfig(
             64L << 20);
 
     public Timing {
-      positive("heartbeat", heartbeat);
-      positive("disk check", diskCheck);
-      positive("disk hang", diskHang);
-      positive("scrub period", scrubPeriod);
+      requirePositive("heartbeat", heartbeat);
+      requirePositive("disk check", diskCheck);
+      requirePositive("disk hang", diskHang);
+      requirePositive("scrub period", scrubPeriod);
       if (diskHang.compareTo(diskCheck.multipliedBy(2)) < 0) {
         throw new IllegalArgumentException(
             "--disk-check is "
@@ -93,10 +93,10 @@ public record ChunkServerConfig(
       }
     }
 
-    private static void positive(String what, Duration d) {
+    private static void requirePositive(String setting, Duration d) {
       if (d.isZero() || d.isNegative()) {
         throw new IllegalArgumentException(
-            "The " + what + " setting must be greater than zero, but is " + d);
+            "The " + setting + " setting must be greater than zero, but is " + d);
       }
     }
 

@@ -160,7 +160,7 @@ final class DiskSet implements AutoCloseable {
       Duration limit,
       World world)
       throws IOException {
-    long beganNs = world.nanoTime();
+    long startNs = world.nanoTime();
     DiskSet disks =
         new DiskSet(
             Math.clamp(
@@ -174,7 +174,7 @@ final class DiskSet implements AutoCloseable {
     }
     for (Opening opening : disks.openings) {
       try {
-        await(opening, beganNs, limit, world);
+        await(opening, startNs, limit, world);
       } catch (ExecutionException e) {
         // Logged by the callback below, like a later failure.
       } catch (TimeoutException e) {
@@ -189,11 +189,11 @@ final class DiskSet implements AutoCloseable {
             "Interrupted while the disks of chunk server " + server + " were opened", e);
       }
       var _ =
-          opening.store.whenComplete((store, why) -> {
-            if (why == null) {
+          opening.store.whenComplete((store, cause) -> {
+            if (cause == null) {
               disks.serve(opening, store, world);
             } else {
-              LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), why);
+              LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), cause);
             }
             opening.finished.complete(true);
           });
@@ -214,14 +214,14 @@ final class DiskSet implements AutoCloseable {
     return disks;
   }
 
-  private static void await(Opening opening, long beganNs, Duration limit, World world)
+  private static void await(Opening opening, long startNs, Duration limit, World world)
       throws InterruptedException, ExecutionException, TimeoutException {
     while (true) {
       Duration timeout =
           opening.disk == 0 || limit.compareTo(IDENTIFIED_OPEN_TIMEOUT) < 0
               ? limit
               : IDENTIFIED_OPEN_TIMEOUT;
-      long left = beganNs + timeout.toNanos() - world.nanoTime();
+      long left = startNs + timeout.toNanos() - world.nanoTime();
       try {
         var _ =
             world.await(opening.started, Math.clamp(left, 0, IDENTIFIED_OPEN_TIMEOUT.toNanos()));

@@ -31,7 +31,7 @@ final class FormatGate {
   private volatile @Nullable BlankPath blank;
   private volatile @Nullable DiskHold hold;
 
-  /** Consent holds only for the file system that the leader was told about. */
+  /** Consent holds only for the file system that was reported to the leader. */
   private volatile @Nullable String approvedMount;
 
   private volatile boolean closed;

@@ -72,14 +72,14 @@ final class HeartbeatOutbox {
   }
 
   private static <V> List<V> first(Map<?, V> map) {
-    List<V> some = new ArrayList<>(Math.min(BATCH, map.size()));
+    List<V> batch = new ArrayList<>(Math.min(BATCH, map.size()));
     for (V v : map.values()) {
-      if (some.size() == BATCH) {
+      if (batch.size() == BATCH) {
         break;
       }
-      some.add(v);
+      batch.add(v);
     }
-    return some;
+    return batch;
   }
 
   /** Removes a batch that the master has acknowledged. Returns whether entries remain. */

@@ -74,7 +74,8 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   /**
    * Verified sources gave a block that differs from the committed one, so some parity was written
-   * wrongly: a source, or the block itself. Its committed root tells when the sources are right.
+   * wrongly: a source, or the block itself. A result that matches the committed root proves that
+   * the sources are right.
    */
   private long rebuildDespiteWrongParity(RebuildPlan plan, AshlarException failure)
       throws AshlarException {

@@ -28,19 +28,19 @@ final class PageCache {
    * @throws IOException if they cannot be read
    */
   static void fill(FileExtent bytes) throws IOException {
-    FileChannel nowhere;
+    FileChannel devNull;
     try {
       // Opened per call, because closing the source during a transfer also closes the target.
-      nowhere = FileChannel.open(DEV_NULL, StandardOpenOption.WRITE);
+      devNull = FileChannel.open(DEV_NULL, StandardOpenOption.WRITE);
     } catch (IOException e) {
       return; // out of descriptors: better to risk blocking the loop than to fail the read
     }
-    try (nowhere) {
+    try (devNull) {
       long at = bytes.position();
       long end = at + bytes.length();
       long read = 1;
       while (at < end && read > 0) {
-        read = bytes.channel().transferTo(at, end - at, nowhere);
+        read = bytes.channel().transferTo(at, end - at, devNull);
         at += read;
       }
     }

@@ -50,7 +50,7 @@ final class ParityWorker {
     try {
       long waitMs = 0;
       while (!stop.await(TimeUnit.MILLISECONDS.toNanos(waitMs))) {
-        waitMs = disk.isForeign() ? POLL_MS : turn(scrub);
+        waitMs = disk.isForeign() ? POLL_MS : runOnce(scrub);
         disk.scrub().parity(scrub.report());
       }
       if (!disk.isForeign()) {
@@ -62,7 +62,7 @@ final class ParityWorker {
   }
 
   /** Returns how long to wait before the next turn, in ms. */
-  private long turn(ParityScrub scrub) {
+  private long runOnce(ParityScrub scrub) {
     try {
       scrub.request(disk.scrub().request());
       scrub.forgetDeleted();

@@ -55,15 +55,15 @@ final class PerDiskExecutor {
 
   /** Shuts down every pool with {@link ExecutorShutdown#stop}. */
   boolean stop() {
-    return end(ExecutorShutdown::stop);
+    return shutDownPools(ExecutorShutdown::stop);
   }
 
   /** Shuts down every pool with {@link ExecutorShutdown#finish}. */
   boolean finish() {
-    return end(ExecutorShutdown::finish);
+    return shutDownPools(ExecutorShutdown::finish);
   }
 
-  private boolean end(Predicate<ExecutorService> how) {
+  private boolean shutDownPools(Predicate<ExecutorService> shutdown) {
     List<ExecutorService> all;
     synchronized (this) {
       ended = true;
@@ -71,7 +71,7 @@ final class PerDiskExecutor {
     }
     boolean done = true;
     for (ExecutorService pool : all) {
-      done &= how.test(pool);
+      done &= shutdown.test(pool);
     }
     return done;
   }

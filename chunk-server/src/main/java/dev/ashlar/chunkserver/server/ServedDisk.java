@@ -39,10 +39,10 @@ final class ServedDisk {
   private final ScrubStatus scrub = new ScrubStatus();
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
-  ServedDisk(DiskDir dir, BlockStore store, WriteAdmissionQueue lane) {
+  ServedDisk(DiskDir dir, BlockStore store, WriteAdmissionQueue writeQueue) {
     this.dir = dir;
     this.store = store;
-    this.writeQueue = lane;
+    this.writeQueue = writeQueue;
   }
 
   long id() {
@@ -80,15 +80,15 @@ final class ServedDisk {
         store.adopt(cluster);
       }
     } catch (IOException e) {
-      String why = String.valueOf(e.getMessage());
-      if (!why.equals(refusal)) { // it is tried again with every heartbeat
+      String reason = String.valueOf(e.getMessage());
+      if (!reason.equals(refusal)) { // it is tried again with every heartbeat
         LOG.warn(
             "Disk {} in {} cannot join cluster {} yet: {}",
             DiskName.id(id()),
             path(),
             cluster,
-            why);
-        refusal = why;
+            reason);
+        refusal = reason;
       }
     }
   }
@@ -109,10 +109,10 @@ final class ServedDisk {
   }
 
   /**
-   * @param why a description of the hang; empty if the disk responds
+   * @param reason a description of the hang; empty if the disk responds
    */
-  void hung(String why) {
-    hung = why;
+  void hung(String reason) {
+    hung = reason;
   }
 
   /** Describes the hang for which the disk counts as failed; empty if the disk responds. */
@@ -121,10 +121,10 @@ final class ServedDisk {
   }
 
   /**
-   * @param what a scrub note for the operator, empty if there is none
+   * @param text a scrub note for the operator, empty if there is none
    */
-  void notice(String what) {
-    notice = what;
+  void notice(String text) {
+    notice = text;
   }
 
   /** Queues a damaged block for the scrub, which then verifies the whole disk. */
@@ -156,15 +156,15 @@ final class ServedDisk {
   DiskReport report() {
     DiskReport r = store.report();
     if (isForeign()) {
-      return with(r, DiskState.FAILED, "belongs to another cluster and is not served");
+      return withState(r, DiskState.FAILED, "belongs to another cluster and is not served");
     }
     if (!hung.isEmpty() && r.state() != DiskState.FAILED) {
-      return with(r, DiskState.FAILED, hung);
+      return withState(r, DiskState.FAILED, hung);
     }
-    return with(r, r.state(), r.error().isEmpty() ? notice : r.error());
+    return withState(r, r.state(), r.error().isEmpty() ? notice : r.error());
   }
 
-  private DiskReport with(DiskReport r, DiskState state, String error) {
+  private DiskReport withState(DiskReport r, DiskState state, String error) {
     DiskHistory history = r.history();
     if (history != null && stamp.length > 0) {
       history = new DiskHistory(history.cluster(), history.highestChunk(), stamp);

@@ -10,24 +10,28 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Stores the masters' latest stamp on one disk, at a bounded rate. One thread. */
+/**
+ * Stores the masters' latest stamp on one disk, at a bounded rate. The stamp marks a point in the
+ * metadata's history, so that a leader can detect metadata that is older than the disks. Not
+ * thread-safe.
+ */
 final class StampWriter {
   private static final Logger LOG = LoggerFactory.getLogger(StampWriter.class);
   private static final long INTERVAL_NS = TimeUnit.SECONDS.toNanos(5);
 
   private final ServedDisk disk;
   private final World world;
-  private long nextNs;
+  private long nextWriteNs;
   private boolean failing;
 
   StampWriter(ServedDisk disk, World world) {
     this.disk = disk;
     this.world = world;
-    nextNs = world.nanoTime();
+    nextWriteNs = world.nanoTime();
   }
 
   void flushIfDue() {
-    if (world.nanoTime() - nextNs >= 0) {
+    if (world.nanoTime() - nextWriteNs >= 0) {
       flush();
     }
   }
@@ -42,7 +46,7 @@ final class StampWriter {
         || report.state() == DiskState.FAILED) {
       return;
     }
-    nextNs = world.nanoTime() + INTERVAL_NS;
+    nextWriteNs = world.nanoTime() + INTERVAL_NS;
     try {
       disk.store().storeStamp(latest);
       failing = false;

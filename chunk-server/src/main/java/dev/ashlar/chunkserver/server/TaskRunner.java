@@ -47,7 +47,7 @@ final class TaskRunner {
   private final PerDiskExecutor rebuilds;
   private final PerDiskExecutor maintenance;
   private final World world;
-  private final Set<Long> known = new HashSet<>();
+  private final Set<Long> knownTasks = new HashSet<>();
   private final Map<Target, Long> recent =
       new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
@@ -125,7 +125,7 @@ final class TaskRunner {
   long[] openTasks() {
     Set<Long> open;
     synchronized (this) {
-      open = new TreeSet<>(known);
+      open = new TreeSet<>(knownTasks);
     }
     open.addAll(outbox.ended()); // read second: a result enters the outbox first
     return open.stream().mapToLong(Long::longValue).toArray();
@@ -134,7 +134,7 @@ final class TaskRunner {
   /** Queues a task, unless it is already known or its result is unacknowledged. Does not block. */
   void accept(Task task) {
     synchronized (this) {
-      if (outbox.holds(task.id()) || !known.add(task.id())) {
+      if (outbox.holds(task.id()) || !knownTasks.add(task.id())) {
         return;
       }
     }
@@ -210,7 +210,7 @@ final class TaskRunner {
     }
     for (long id : ids) {
       outbox.addResultDeferred(new TaskResult(id, "", ended.bytes()));
-      known.remove(id);
+      knownTasks.remove(id);
     }
   }
 
@@ -227,11 +227,11 @@ final class TaskRunner {
    * Returns the blocks that are safe to delete: those with no queued or running rebuild, and none
    * ordered after the given sequence number. Rebuilds of them fail until {@link #endDeletion}.
    */
-  synchronized List<BlockKey> beginDeletion(long disk, List<BlockKey> blocks, long moment) {
+  synchronized List<BlockKey> beginDeletion(long disk, List<BlockKey> blocks, long sinceSequence) {
     List<BlockKey> free = new ArrayList<>();
     for (BlockKey block : blocks) {
       Target target = new Target(block, disk);
-      if (!touchedSince(moment, target)) {
+      if (!touchedSince(sinceSequence, target)) {
         deleting.add(target);
         free.add(block);
       }
@@ -245,10 +245,10 @@ final class TaskRunner {
   }
 
   /** Also true if the sequence number is older than the remembered rebuilds. */
-  private boolean touchedSince(long moment, Target target) {
+  private boolean touchedSince(long sinceSequence, Target target) {
     return targets.containsKey(target)
-        || recent.getOrDefault(target, -1L) > moment
-        || rebuildSequence - moment > RECENT;
+        || recent.getOrDefault(target, -1L) > sinceSequence
+        || rebuildSequence - sinceSequence > RECENT;
   }
 
   /**
@@ -304,7 +304,7 @@ final class TaskRunner {
     for (long id : ids) {
       synchronized (this) {
         outbox.ended(new TaskResult(id, ended.outcome(), ended.bytes()));
-        known.remove(id);
+        knownTasks.remove(id);
       }
     }
   }

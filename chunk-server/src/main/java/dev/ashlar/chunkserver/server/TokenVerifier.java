@@ -27,7 +27,7 @@ final class TokenVerifier {
   static final int MAX_CACHED_TOKENS = 8192;
 
   private final LongSupplier clockMs;
-  private volatile KeyRing known = new KeyRing(List.of());
+  private volatile KeyRing keyRing = new KeyRing(List.of());
 
   /** The leader's wall clock minus the local one, in ms. */
   private volatile long aheadMs;
@@ -41,9 +41,9 @@ final class TokenVerifier {
 
   /** Installs the keys from a heartbeat reply. Tokens signed with any other key become invalid. */
   void keys(List<TokenKey> keys) {
-    KeyRing now = known;
+    KeyRing now = keyRing;
     if (!now.same(keys)) {
-      known = new KeyRing(keys);
+      keyRing = new KeyRing(keys);
     }
   }
 
@@ -139,7 +139,7 @@ final class TokenVerifier {
 
   /** Returns the key that signed the token. */
   private TokenSigner check(BlockToken token, int right) throws AshlarException {
-    KeyRing now = known;
+    KeyRing now = keyRing;
     if (now.signers.isEmpty()) {
       throw new AshlarException(
           ErrorCode.RETRY, "this chunk server has not reached a master yet and knows no keys");
@@ -155,8 +155,8 @@ final class TokenVerifier {
     return now.verify(token);
   }
 
-  private static AshlarException refused(String why) {
-    return new AshlarException(ErrorCode.BAD_TOKEN, "Refused: " + why);
+  private static AshlarException refused(String reason) {
+    return new AshlarException(ErrorCode.BAD_TOKEN, "Refused: " + reason);
   }
 
   /** One set of signing keys and the tokens verified with them. */
@@ -164,7 +164,7 @@ final class TokenVerifier {
     final Map<Integer, TokenSigner> signers = new HashMap<>();
     private final List<TokenKey> keys;
     private final int newest;
-    private final Map<CacheKey, Boolean> seen = new ConcurrentHashMap<>();
+    private final Map<CacheKey, Boolean> verified = new ConcurrentHashMap<>();
 
     KeyRing(List<TokenKey> keys) {
       this.keys = List.copyOf(keys);
@@ -207,7 +207,7 @@ final class TokenVerifier {
         throw refused("the signature has " + t.mac().length + " bytes");
       }
       CacheKey key = CacheKey.of(t);
-      if (seen.containsKey(key)) {
+      if (verified.containsKey(key)) {
         return signer;
       }
       boolean good;
@@ -217,11 +217,11 @@ final class TokenVerifier {
       if (!good) {
         throw refused("the token's signature is wrong");
       }
-      if (seen.size() >= MAX_CACHED_TOKENS) {
-        seen.clear();
+      if (verified.size() >= MAX_CACHED_TOKENS) {
+        verified.clear();
       }
       if (!ranged) { // a grant can be large
-        seen.put(key, true);
+        verified.put(key, true);
       }
       return signer;
     }

@@ -138,17 +138,17 @@ public final class DiskDirectory implements DiskHome {
     FileChannel channel =
         FileChannel.open(
             directory.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-    FileLock got = null;
+    FileLock acquired = null;
     try {
-      got = channel.tryLock();
+      acquired = channel.tryLock();
     } catch (OverlappingFileLockException e) {
       // This process holds the lock; reported below like any other holder.
     } finally {
-      if (got == null) {
+      if (acquired == null) {
         channel.close();
       }
     }
-    if (got == null) {
+    if (acquired == null) {
       throw new IOException(
           directory
               + " is in use by another chunk server: stop that one, or choose another directory");
@@ -194,12 +194,12 @@ public final class DiskDirectory implements DiskHome {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
-        boolean ours =
+        boolean expected =
             name.equals(LOCK)
                 || name.equals(LOST_AND_FOUND)
                 || name.equals(IDENTITY + ".new")
                 || (name.equals(LOG) || name.equals(INDEX)) && isEmptyFolder(file);
-        if (!ours) {
+        if (!expected) {
           return name;
         }
       }
@@ -439,14 +439,14 @@ public final class DiskDirectory implements DiskHome {
   /**
    * Durably records the boot id under which the index is written, or that it was closed cleanly.
    */
-  private void writeBootMarker(String when) throws IOException {
+  private void writeBootMarker(String marker) throws IOException {
     try (FileChannel file =
         FileChannel.open(
             index().resolve(BOOT),
             StandardOpenOption.CREATE,
             StandardOpenOption.WRITE,
             StandardOpenOption.TRUNCATE_EXISTING)) {
-      file.write(ByteBuffer.wrap(when.getBytes(StandardCharsets.UTF_8)));
+      file.write(ByteBuffer.wrap(marker.getBytes(StandardCharsets.UTF_8)));
       file.force(true);
     }
   }

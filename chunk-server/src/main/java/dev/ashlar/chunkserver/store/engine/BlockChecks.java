@@ -116,12 +116,12 @@ final class BlockChecks {
   }
 
   /**
-   * Whether a write at {@code offset} only repeats bytes that a block of {@code have} bytes already
-   * holds, judged by their CRCs.
+   * Whether a write at {@code offset} only repeats bytes that a block of {@code storedBytes} bytes
+   * already holds, judged by their CRCs.
    */
-  static boolean repeats(int[] crcs, int have, long offset, int bytes, int[] written) {
+  static boolean repeats(int[] crcs, int storedBytes, long offset, int bytes, int[] written) {
     long end = offset + bytes;
-    if (end > have || end % SLICE != 0 && end != have) {
+    if (end > storedBytes || end % SLICE != 0 && end != storedBytes) {
       return false;
     }
     int first = (int) (offset / SLICE);

@@ -27,7 +27,7 @@ final class BlockMover {
   private static final int BUFFER = 1 << 20;
 
   private final StoreState state;
-  private final StoreWriter core;
+  private final StoreWriter writer;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER);
 
   /**
@@ -35,9 +35,9 @@ final class BlockMover {
    */
   private record Piece(BlockKey key, long group, long epoch, int offset, int length, int[] crcs) {}
 
-  BlockMover(StoreState state, StoreWriter core) {
+  BlockMover(StoreState state, StoreWriter writer) {
     this.state = state;
-    this.core = core;
+    this.writer = writer;
   }
 
   /**
@@ -73,8 +73,8 @@ final class BlockMover {
       for (BlockRow row : rows) {
         if (row.extents().stream().anyMatch(e -> moved.containsKey(e.address()))) {
           int from = state.log.oldestFrom(row.sealFrom());
-          core.transaction.replace(
-              core.appender.appendSeal(row.at(replace(row.extents(), moved)).sealed(from, 0)));
+          writer.transaction.replace(
+              writer.appender.appendSeal(row.at(replace(row.extents(), moved)).sealed(from, 0)));
         }
       }
       for (StagedBlock s : staged) {
@@ -82,7 +82,7 @@ final class BlockMover {
       }
     } finally {
       // On success and on failure: free those of the old and new extents that no version uses.
-      core.transaction.free(state.unused(any, touched));
+      writer.transaction.free(state.unused(any, touched));
     }
     return copied;
   }
@@ -98,8 +98,8 @@ final class BlockMover {
     int offset = 0;
     for (Extent e : extents) {
       if (LogAddress.segment(e.address()) == leaving) {
-        Piece have = pieces.get(e.address());
-        if (have == null || have.length() < e.length()) {
+        Piece existing = pieces.get(e.address());
+        if (existing == null || existing.length() < e.length()) {
           int first = offset / BlockLayout.SLICE_BYTES;
           pieces.put(
               e.address(),
@@ -130,7 +130,7 @@ final class BlockMover {
             piece.key(), "bytes at " + (piece.offset() + done) + " do not match their checksums");
       }
       long to =
-          core.appender.appendData(
+          writer.appender.appendData(
               piece.key(),
               piece.epoch(),
               piece.group(),

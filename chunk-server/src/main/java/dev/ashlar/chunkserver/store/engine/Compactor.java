@@ -60,7 +60,7 @@ final class Compactor {
   private static final long TIME_SLOT_NS = 6_000_000_000L;
 
   private final StoreState state;
-  private final StoreWriter core;
+  private final StoreWriter writer;
   private final BlockMover mover;
   private final World world;
 
@@ -75,11 +75,11 @@ final class Compactor {
   private @Nullable SegmentScanner scan;
   private boolean sweeping;
 
-  Compactor(StoreState state, StoreWriter core, World world) {
+  Compactor(StoreState state, StoreWriter writer, World world) {
     this.state = state;
-    this.core = core;
+    this.writer = writer;
     this.world = world;
-    this.mover = new BlockMover(state, core);
+    this.mover = new BlockMover(state, writer);
     state.log.segments().forEach(s -> unswept.add(s.id()));
   }
 
@@ -141,7 +141,7 @@ final class Compactor {
   }
 
   private boolean begin() throws IOException {
-    boolean tight = core.capacity.full(TIGHT_BYTES) != null;
+    boolean tight = writer.capacity.full(TIGHT_BYTES) != null;
     Segment victim = null;
     long victimWaste = 0;
     for (Segment s : state.log.segments()) {
@@ -173,17 +173,17 @@ final class Compactor {
    * Even with hole punching, small blocks such as journal records leave waste that can fill a disk.
    */
   private boolean worthRolling(long live, long waste) throws IOException {
-    if (!core.reclaimer.punching()) {
+    if (!writer.reclaimer.punching()) {
       return waste > Math.max(live, ROLL_WASTE_BYTES);
     }
     return waste > Math.max(toleratedWaste(live, true), ROLL_WASTE_BYTES)
-        && !core.reclaimer.hasWork()
-        && !core.transaction.unsynced()
-        && core.capacity.full(NEARLY_FULL_BYTES) != null;
+        && !writer.reclaimer.hasWork()
+        && !writer.transaction.unsynced()
+        && writer.capacity.full(NEARLY_FULL_BYTES) != null;
   }
 
   private long toleratedWaste(long live, boolean tight) {
-    if (core.reclaimer.punching()) {
+    if (writer.reclaimer.punching()) {
       return tight ? live / 8 : live;
     }
     return tight ? live / 16 : live / 4;
@@ -193,7 +193,7 @@ final class Compactor {
   private boolean roll() throws IOException {
     try {
       state.log.roll();
-      core.sync();
+      writer.sync();
       return true;
     } catch (AshlarException e) {
       LOG.debug("Cannot start a new segment now", e);
@@ -210,7 +210,7 @@ final class Compactor {
   private boolean fits(Segment s) throws IOException {
     long left = liveBytes(s);
     long spare = Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
-    return state.log.usableBytes() > left + core.capacity.spareBytes(spare);
+    return state.log.usableBytes() > left + writer.capacity.spareBytes(spare);
   }
 
   /**
@@ -248,7 +248,7 @@ final class Compactor {
           SegmentName.of(at.id()));
       skipUntilRestart(at);
     } else {
-      core.transaction.retire(new Retired.File(at));
+      writer.transaction.retire(new Retired.File(at));
       skipUntilRestart(at);
     }
   }
@@ -268,7 +268,7 @@ final class Compactor {
       List<Extent> unused =
           state.unused(r.key(), List.of(new Extent(r.payload(), r.payloadBytes())));
       if (!unused.isEmpty()) {
-        core.transaction.retire(new Retired.Bytes(unused));
+        writer.transaction.retire(new Retired.Bytes(unused));
       }
     }
   }
@@ -286,8 +286,8 @@ final class Compactor {
         BlockRow row = state.index.row(state.index.pending(), key);
         if (row != null && row.sealTo() == leaving) {
           // Keep this segment in the seal range: its file, with the old seal, may survive a crash.
-          core.transaction.replace(
-              core.appender.appendSeal(row.sealed(state.log.oldestFrom(row.sealFrom()), 0)));
+          writer.transaction.replace(
+              writer.appender.appendSeal(row.sealed(state.log.oldestFrom(row.sealFrom()), 0)));
         }
       }
       case TOMBSTONE -> tombstone(r, leaving);
@@ -313,11 +313,11 @@ final class Compactor {
     }
     BlockRow row = state.index.row(state.index.pending(), r.key());
     if (row == null) {
-      core.appender.appendSmall(
+      writer.appender.appendSmall(
           LogRecord.Type.TOMBSTONE, r.key(), r.epoch(), r.group(), from, r.b());
     } else if (row.sealFrom() > from) {
       // The block exists again, so its future tombstone must cancel the old seals too.
-      core.transaction.replace(core.appender.appendSeal(row.sealed(from, 0)));
+      writer.transaction.replace(writer.appender.appendSeal(row.sealed(from, 0)));
     }
   }
 
@@ -326,7 +326,8 @@ final class Compactor {
       if (state.index.hasRow(state.index.pending(), chunk, 0)
           && !state.index.hasRow(state.index.pending(), chunk, epoch)) {
         fenced.add(chunk);
-        core.appender.appendSmall(LogRecord.Type.FENCE, new BlockKey(chunk, 0, 0), epoch, 0, 0, 0);
+        writer.appender.appendSmall(
+            LogRecord.Type.FENCE, new BlockKey(chunk, 0, 0), epoch, 0, 0, 0);
       }
     }
   }

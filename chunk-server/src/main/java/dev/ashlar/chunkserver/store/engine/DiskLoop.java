@@ -27,7 +27,7 @@ final class DiskLoop implements Runnable {
   private static final long IDLE_MILLIS = 500;
 
   /** The wait when the disk is idle and no background work is pending. */
-  private static final long ASLEEP_MILLIS = 5_000;
+  private static final long QUIESCENT_MILLIS = 5_000;
 
   /** The wait while readers still pin space that is to be reclaimed. */
   private static final long WAIT_MILLIS = 50;
@@ -38,7 +38,7 @@ final class DiskLoop implements Runnable {
   private final Function<Throwable, AshlarException> fail;
   private final DiskQueue queue;
   private final StoreState state;
-  private final StoreWriter core;
+  private final StoreWriter writer;
   private final Compactor compactor;
   private final World world;
 
@@ -53,13 +53,13 @@ final class DiskLoop implements Runnable {
       Function<Throwable, AshlarException> fail,
       DiskQueue queue,
       StoreState state,
-      StoreWriter core,
+      StoreWriter writer,
       World world) {
     this.fail = fail;
     this.queue = queue;
     this.state = state;
-    this.core = core;
-    this.compactor = new Compactor(state, core, world);
+    this.writer = writer;
+    this.compactor = new Compactor(state, writer, world);
     this.world = world;
   }
 
@@ -79,16 +79,18 @@ final class DiskLoop implements Runnable {
         begin();
         boolean more = reclaimSpace(idle);
         checkpointIfDue();
-        boolean asleep = idle && !state.checkpointer.waiting();
+        boolean quiescent = idle && !state.checkpointer.waiting();
         wait =
             more
                 ? 0
-                : state.epochs.hasRetired() ? WAIT_MILLIS : asleep ? ASLEEP_MILLIS : IDLE_MILLIS;
+                : state.epochs.hasRetired()
+                    ? WAIT_MILLIS
+                    : quiescent ? QUIESCENT_MILLIS : IDLE_MILLIS;
       }
       requireOpen();
-      core.sync();
+      writer.sync();
       mark();
-      core.sync();
+      writer.sync();
     } catch (InterruptedException | IOException | RuntimeException | Error e) {
       AshlarException closed = queue.closed();
       AshlarException reason = closed == null ? fail.apply(e) : closed;
@@ -123,7 +125,7 @@ final class DiskLoop implements Runnable {
     List<Outcome> synced = new ArrayList<>();
     for (Operation<?> operation : batch) {
       requireOpen();
-      Outcome outcome = operation.run(core);
+      Outcome outcome = operation.run(writer);
       if (outcome.afterSync()) {
         synced.add(outcome);
       } else {
@@ -132,7 +134,7 @@ final class DiskLoop implements Runnable {
       var _ = serveUrgent();
     }
     if (!synced.isEmpty()) {
-      core.sync();
+      writer.sync();
       queue.answer(synced);
     }
   }
@@ -146,20 +148,20 @@ final class DiskLoop implements Runnable {
     requireOpen();
     List<Outcome> outcomes = new ArrayList<>();
     for (Operation<?> operation : urgent) {
-      outcomes.add(operation.run(core));
+      outcomes.add(operation.run(writer));
     }
-    state.log.sync(); // the index follows in tidy(); after a crash it is completed from the log
+    state.log.sync(); // the index is committed later; after a crash it is completed from the log
     queue.answer(outcomes);
     return true;
   }
 
   private boolean reclaimSpace(boolean idle) throws IOException {
-    boolean busy = core.reclaim();
+    boolean busy = writer.reclaim();
     if (idle || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
       busy |= compactor.step();
-      if (core.transaction.unsynced()) {
-        core.sync();
+      if (writer.transaction.unsynced()) {
+        writer.sync();
       }
       if (idle && !busy) {
         mark();
@@ -170,14 +172,14 @@ final class DiskLoop implements Runnable {
 
   private void checkpointIfDue() throws IOException {
     if (state.checkpointer.due(world.nanoTime())) {
-      core.sync();
+      writer.sync();
       state.checkpointer.checkpoint();
     }
   }
 
   private void mark() throws IOException {
     try {
-      core.mark();
+      writer.mark();
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NO_SPACE) {
         throw e;

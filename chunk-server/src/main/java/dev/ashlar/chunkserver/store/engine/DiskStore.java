@@ -53,7 +53,7 @@ public final class DiskStore implements BlockStore {
   private final DiskHome directory;
   private final DiskIo io;
   private final StoreState state;
-  private final StoreWriter core;
+  private final StoreWriter writer;
   private final StoreReader reader;
   private final DiskOptions options;
   private final DiskQueue queue;
@@ -70,7 +70,7 @@ public final class DiskStore implements BlockStore {
       DiskHome directory,
       DiskIo io,
       StoreState state,
-      StoreWriter core,
+      StoreWriter writer,
       DiskOptions options,
       World world)
       throws IOException {
@@ -80,12 +80,12 @@ public final class DiskStore implements BlockStore {
     this.directory = directory;
     this.io = io;
     this.state = state;
-    this.core = core;
+    this.writer = writer;
     this.reader = new StoreReader(state);
     this.options = options;
     this.queue = new DiskQueue(world, options.queueBytes(), options.queueOperations());
     this.journals = new DiskJournals(queue, state);
-    this.loop = new DiskLoop(this::fail, queue, state, core, world);
+    this.loop = new DiskLoop(this::fail, queue, state, writer, world);
   }
 
   private void start() {
@@ -115,7 +115,7 @@ public final class DiskStore implements BlockStore {
       return store;
     } catch (IOException e) {
       directory.close();
-      throw named(directory, e);
+      throw withDiskContext(directory, e);
     } catch (RuntimeException e) {
       directory.close();
       throw e;
@@ -123,7 +123,7 @@ public final class DiskStore implements BlockStore {
   }
 
   /** Adds the disk and a remedy to an error whose message lacks them. */
-  private static IOException named(DiskHome directory, IOException e) {
+  private static IOException withDiskContext(DiskHome directory, IOException e) {
     String path = directory.path().toString();
     return e instanceof AshlarException
             || e instanceof EnvironmentException
@@ -338,7 +338,7 @@ public final class DiskStore implements BlockStore {
       }
       free =
           options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
-      full = core.capacity.full(1 << 20);
+      full = writer.capacity.full(1 << 20);
     } catch (IOException e) {
       LOG.debug("Disk {}: cannot ask for its space", DiskName.id(diskId()), e);
     }

@@ -121,8 +121,8 @@ final class Recovery {
       return;
     }
     for (Segment segment : files.tailMap(LogAddress.segment(position), false).values()) {
-      long begun = log.syncedAtCreation(segment);
-      int previous = begun < 0 ? segment.id() - 1 : LogAddress.segment(begun);
+      long syncedAtCreation = log.syncedAtCreation(segment);
+      int previous = syncedAtCreation < 0 ? segment.id() - 1 : LogAddress.segment(syncedAtCreation);
       if (previous >= LogAddress.segment(position) && !files.containsKey(previous)) {
         throw new IndexException(
             "its checkpoint needs " + SegmentName.of(previous) + ", which no longer exists", null);
@@ -153,9 +153,9 @@ final class Recovery {
       Segment last = files.lastEntry().getValue();
       reread(last);
       boolean known = LogAddress.segment(log.synced()) >= last.id();
-      long begun = log.syncedAtCreation(last);
-      if (begun >= 0) {
-        log.advanceSynced(begun);
+      long syncedAtCreation = log.syncedAtCreation(last);
+      if (syncedAtCreation >= 0) {
+        log.advanceSynced(syncedAtCreation);
         known = true;
       }
       // Includes the page in which the checkpoint ends: appending needs it to be readable.
@@ -221,13 +221,13 @@ final class Recovery {
     }
   }
 
-  private void damaged(Extent place, String what) {
+  private void damaged(Extent place, String problem) {
     LOG.error(
         "Disk {}: {} bytes at {}: {}",
         DiskName.id(log.disk()),
         place.length(),
         LogAddress.text(place.address()),
-        what);
+        problem);
     damage.add(place);
     if (place.address() < log.synced()
         || place.length() == 0

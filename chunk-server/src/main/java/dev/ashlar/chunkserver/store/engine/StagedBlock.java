@@ -18,8 +18,13 @@ import java.util.List;
 final class StagedBlock {
   final BlockKey key;
   final long group;
+
+  /** The writer's lease epoch; 0 for a rebuild. */
   final long epoch;
+
+  /** The version whose first {@link #keep} bytes this block shares, 0 for none. */
   final long base;
+
   final int keep;
   private final List<Extent> extents = new ArrayList<>();
   private int[] crcs = new int[8];
@@ -41,11 +46,11 @@ final class StagedBlock {
   }
 
   synchronized void add(long address, int bytes, int[] slices) {
-    int have = BlockLayout.slices(length);
-    if (have + slices.length > crcs.length) {
-      crcs = Arrays.copyOf(crcs, Math.max(crcs.length * 2, have + slices.length));
+    int sliceCount = BlockLayout.slices(length);
+    if (sliceCount + slices.length > crcs.length) {
+      crcs = Arrays.copyOf(crcs, Math.max(crcs.length * 2, sliceCount + slices.length));
     }
-    System.arraycopy(slices, 0, crcs, have, slices.length);
+    System.arraycopy(slices, 0, crcs, sliceCount, slices.length);
     extents.add(new Extent(address, bytes));
     length += bytes;
   }
@@ -63,14 +68,14 @@ final class StagedBlock {
   }
 
   /** Replaces the extents after compaction has moved the bytes. */
-  synchronized void place(List<Extent> places) {
+  synchronized void place(List<Extent> moved) {
     extents.clear();
-    extents.addAll(places);
+    extents.addAll(moved);
   }
 
   /** The index row for sealing this block, with the seal's segment range still unset (0). */
   synchronized BlockRow row() {
-    int[] all = crcs();
+    int[] sliceCrcs = crcs();
     return new BlockRow(
         key,
         group,
@@ -78,11 +83,11 @@ final class StagedBlock {
         base,
         keep,
         length,
-        Checksums.root(all, all.length, length),
+        Checksums.root(sliceCrcs, sliceCrcs.length, length),
         0,
         0,
         List.copyOf(extents),
-        all);
+        sliceCrcs);
   }
 
   BlockEntry entry() {

@@ -76,18 +76,18 @@ final class StoreWriter {
     }
     StagedBlock s =
         staging.open(key, w.group(), w.epoch(), w.base(), w.keep(), w.offset() == w.keep());
-    int have = s.length();
-    if (w.offset() < have || bytes == 0) {
-      if (BlockChecks.repeats(s.crcs(), have, w.offset(), bytes, w.crcs())) {
-        return have;
+    int stagedBytes = s.length();
+    if (w.offset() < stagedBytes || bytes == 0) {
+      if (BlockChecks.repeats(s.crcs(), stagedBytes, w.offset(), bytes, w.crcs())) {
+        return stagedBytes;
       }
       throw BlockChecks.conflict(key + " already holds other bytes at " + w.offset());
     }
-    if (w.offset() > have || have % BlockLayout.SLICE_BYTES != 0) {
+    if (w.offset() > stagedBytes || stagedBytes % BlockLayout.SLICE_BYTES != 0) {
       throw BlockChecks.conflict(
           key
               + " has "
-              + have
+              + stagedBytes
               + " bytes so far; a write at "
               + w.offset()
               + " does not continue it");
@@ -101,7 +101,7 @@ final class StoreWriter {
           bytes,
           w.crcs());
     } catch (AshlarException e) {
-      if (have == s.keep) {
+      if (stagedBytes == s.keep) {
         staging.discard(s);
       }
       throw e;

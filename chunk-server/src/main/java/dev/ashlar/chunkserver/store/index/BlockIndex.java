@@ -237,9 +237,9 @@ public final class BlockIndex {
     return withCrc(key, ByteBuffer.allocate(8).putLong(value));
   }
 
-  private static long number(byte[] key, byte @Nullable [] value, long otherwise)
+  private static long number(byte[] key, byte @Nullable [] value, long defaultValue)
       throws IOException {
-    return value == null ? otherwise : checked(key, value).getLong();
+    return value == null ? defaultValue : checked(key, value).getLong();
   }
 
   private static byte[] withCrc(byte[] key, ByteBuffer value) {

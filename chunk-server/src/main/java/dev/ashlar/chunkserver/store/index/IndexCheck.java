@@ -63,19 +63,19 @@ public final class IndexCheck implements LmdbFile.Visitor {
       case IndexKeys.BLOCK -> {
         require(key.length == 19);
         BlockKey block = IndexKeys.blockOf(key);
-        difference += mixed(BlockIndex.decode(block, key, value).group(), block);
+        difference += hash(BlockIndex.decode(block, key, value).group(), block);
       }
       case IndexKeys.GROUP -> {
         require(key.length == 27 && value.length == 0);
-        difference -= mixed(IndexKeys.longAfterTable(key), IndexKeys.blockOf(key));
+        difference -= hash(IndexKeys.longAfterTable(key), IndexKeys.blockOf(key));
       }
       case IndexKeys.FENCE, IndexKeys.META -> BlockIndex.verifyChecksum(key, value);
       default -> throw new LmdbFile.Damaged("an entry of the index has an unknown key");
     }
   }
 
-  private static void require(boolean sound) throws LmdbFile.Damaged {
-    if (!sound) {
+  private static void require(boolean valid) throws LmdbFile.Damaged {
+    if (!valid) {
       throw new LmdbFile.Damaged("an entry of the index has a damaged key");
     }
   }
@@ -83,7 +83,7 @@ public final class IndexCheck implements LmdbFile.Visitor {
   /**
    * A hash that mixes well, so that different sets of entries almost surely have different sums.
    */
-  private static long mixed(long group, BlockKey block) {
+  private static long hash(long group, BlockKey block) {
     long h = 0x9E3779B97F4A7C15L;
     for (long part : new long[] {group, block.chunk(), block.version(), block.index()}) {
       h = (h ^ part) * 0xFF51AFD7ED558CCDL;

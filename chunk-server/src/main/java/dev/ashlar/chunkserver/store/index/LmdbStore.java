@@ -238,9 +238,9 @@ public final class LmdbStore implements OrderedStore {
     return keyBuffer.clear().put(key).flip();
   }
 
-  private IndexException failure(String what, RuntimeException e) {
+  private IndexException failure(String operation, RuntimeException e) {
     return new IndexException(
-        "Cannot " + what + " the index in " + directory + ": " + e.getMessage(), e);
+        "Cannot " + operation + " the index in " + directory + ": " + e.getMessage(), e);
   }
 
   private static byte[] bytes(ByteBuffer buffer) {

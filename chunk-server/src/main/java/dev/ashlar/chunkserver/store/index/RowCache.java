@@ -38,12 +38,12 @@ public final class RowCache {
     return current;
   }
 
-  /** Caches a row that was read from the index after {@code then} was obtained. */
-  public void put(Rows then, BlockRow row) {
-    if (then.bytes.addAndGet(ROW_BYTES + 4 * row.crcs().length) > MAX_BYTES) {
+  /** Caches a row that was read from the index after {@code generation} was obtained. */
+  public void put(Rows generation, BlockRow row) {
+    if (generation.bytes.addAndGet(ROW_BYTES + 4 * row.crcs().length) > MAX_BYTES) {
       invalidate();
     } else {
-      then.rows.put(row.key(), row);
+      generation.rows.put(row.key(), row);
     }
   }
 

@@ -143,18 +143,18 @@ public final class DirectAppender {
   /** Moves the append position, discarding unflushed bytes. */
   private void moveTo(long position) throws IOException {
     start = position / PAGE * PAGE;
-    int have = (int) (position - start);
+    int prefixBytes = (int) (position - start);
     buffer.clear();
-    int there = have == 0 ? 0 : Math.max(0, channel.read(buffer.limit(PAGE), start));
-    if (Math.ceilDiv(there, RECORD_ALIGNMENT) * RECORD_ALIGNMENT < have) {
+    int readBytes = prefixBytes == 0 ? 0 : Math.max(0, channel.read(buffer.limit(PAGE), start));
+    if (Math.ceilDiv(readBytes, RECORD_ALIGNMENT) * RECORD_ALIGNMENT < prefixBytes) {
       throw new IOException("The file ends before " + position + ", the append position");
     }
     buffer.clear();
-    for (int i = there; i < have; i++) {
+    for (int i = readBytes; i < prefixBytes; i++) {
       buffer.put(i, (byte) 0); // padding of the last record, which the file lost
     }
-    buffer.position(have);
-    flushed = have;
+    buffer.position(prefixBytes);
+    flushed = prefixBytes;
     positioned = true;
   }
 

@@ -201,9 +201,9 @@ public final class LinuxFiles {
     with(file, (calls, fd, state) -> (int) calls.ftruncate().invokeExact(state, fd, size));
   }
 
-  /** The bytes allocated to a file, or {@code otherwise} if the system does not report them. */
-  public static long allocated(Path file, long otherwise) throws IOException {
-    long[] bytes = {otherwise};
+  /** The bytes allocated to a file, or {@code defaultValue} if the system does not report them. */
+  public static long allocated(Path file, long defaultValue) throws IOException {
+    long[] bytes = {defaultValue};
     with(
         file,
         (calls, fd, state) -> {
@@ -328,25 +328,25 @@ public final class LinuxFiles {
    * descriptors or memory, which is not a disk fault, and otherwise the original exception. Java's
    * exception has no errno and may be localized, so this reopens the file to get one.
    */
-  public static IOException cannotOpen(Path file, IOException said) {
-    if (said instanceof NoSuchFileException || said instanceof AshlarException) {
-      return said;
+  public static IOException cannotOpen(Path file, IOException original) {
+    if (original instanceof NoSuchFileException || original instanceof AshlarException) {
+      return original;
     }
     try {
       int ignored = with(file, O_RDONLY, (calls, fd, state) -> 0);
     } catch (AshlarException e) {
-      e.addSuppressed(said);
+      e.addSuppressed(original);
       return e;
     } catch (IOException e) {
-      return said;
+      return original;
     }
     // The second open may have succeeded only because a descriptor was freed meanwhile.
-    return String.valueOf(said.getMessage()).contains("Too many open files")
-        ? noDescriptors(file)
-        : said;
+    return String.valueOf(original.getMessage()).contains("Too many open files")
+        ? outOfDescriptors(file)
+        : original;
   }
 
-  private static AshlarException noDescriptors(Path file) {
+  private static AshlarException outOfDescriptors(Path file) {
     return new AshlarException(
         ErrorCode.RETRY,
         "Cannot open "
@@ -386,7 +386,7 @@ public final class LinuxFiles {
     if (fd < 0) {
       int error = (int) ERRNO.get(state, 0L);
       throw error == EMFILE || error == ENFILE || error == ENOMEM
-          ? noDescriptors(file)
+          ? outOfDescriptors(file)
           : new IOException("Cannot open " + file + ": errno " + error);
     }
     return fd;

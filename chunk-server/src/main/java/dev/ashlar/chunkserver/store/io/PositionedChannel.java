@@ -13,78 +13,78 @@ import java.nio.channels.WritableByteChannel;
  * Every operation that a subclass does not override is unsupported.
  */
 public abstract class PositionedChannel extends FileChannel {
-  private static UnsupportedOperationException no() {
+  private static UnsupportedOperationException unsupported() {
     return new UnsupportedOperationException("Only positional I/O is supported");
   }
 
   @Override
   public int read(ByteBuffer into) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public long read(ByteBuffer[] into, int offset, int length) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public int write(ByteBuffer from) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public long write(ByteBuffer[] from, int offset, int length) throws IOException {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public long position() {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public FileChannel position(long position) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public FileChannel truncate(long size) throws IOException {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public void force(boolean metaData) throws IOException {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public long transferTo(long position, long count, WritableByteChannel target) throws IOException {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public long transferFrom(ReadableByteChannel source, long position, long count) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public int write(ByteBuffer from, long position) throws IOException {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public MappedByteBuffer map(MapMode mode, long position, long size) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public FileLock lock(long position, long size, boolean shared) {
-    throw no();
+    throw unsupported();
   }
 
   @Override
   public FileLock tryLock(long position, long size, boolean shared) {
-    throw no();
+    throw unsupported();
   }
 
   @Override

@@ -19,12 +19,12 @@ public final class RealDiskIo implements DiskIo {
   static final int OPEN_READERS = 128;
 
   /**
-   * With more free space than this, the value is cached for {@link #FRESH_NS}, since nothing fills
-   * that much so fast.
+   * With more free space than this, the value is cached for {@link #SPACE_CACHE_NS}, since nothing
+   * fills that much so fast.
    */
-  private static final long PLENTY_BYTES = 4L << 30;
+  private static final long AMPLE_FREE_BYTES = 4L << 30;
 
-  private static final long FRESH_NS = 200_000_000;
+  private static final long SPACE_CACHE_NS = 200_000_000;
 
   private final Path directory;
   private final FileStore space;
@@ -120,7 +120,7 @@ public final class RealDiskIo implements DiskIo {
   public long usableBytes() throws IOException {
     long now = System.nanoTime();
     Free known = free;
-    if (known.bytes < PLENTY_BYTES || now - known.askedNs > FRESH_NS) {
+    if (known.bytes < AMPLE_FREE_BYTES || now - known.askedNs > SPACE_CACHE_NS) {
       known = new Free(space.getUsableSpace(), now);
       free = known;
     }

@@ -274,12 +274,12 @@ public final class BlockLog {
       return -1;
     }
     b.flip();
-    boolean ours =
+    boolean matches =
         b.getLong() == FILE_MAGIC
             && b.getInt() == LogRecord.FORMAT
             && b.getInt() == segment.id()
             && b.getLong() == disk;
-    return ours ? b.getLong() : -1;
+    return matches ? b.getLong() : -1;
   }
 
   /**
