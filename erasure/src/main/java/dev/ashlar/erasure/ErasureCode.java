@@ -6,11 +6,11 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A systematic erasure code: k data shards, m parity shards, and any k of the k + m give back all.
- * Data shards have the indexes 0 to k-1, parity shards k to k+m-1.
+ * A systematic erasure code: k data shards, m parity shards, and any k of the k + m suffice to
+ * reconstruct the others. Data shards have the indexes 0 to k-1, parity shards k to k+m-1.
  *
- * <p>Immutable and thread-safe; keep one instance per policy, for it caches the plans of the losses
- * it has seen (at most {@value PlanCache#CAPACITY}).
+ * <p>Immutable and thread-safe; keep one instance per policy, because it caches the plans of the
+ * losses it has seen (at most {@value PlanCache#CAPACITY}).
  *
  * <p><b>Shards</b> are memory segments of any kind, native or heap, of any alignment, at least
  * {@code length} bytes long; only bytes 0 to {@code length} are touched. Native memory is faster
@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * all zeros (an absent cell of a last stripe) is given as {@code null} and costs nothing.
  *
  * <p><b>Ownership.</b> Nothing is kept after a call returns. The caller keeps every segment open,
- * and lets nobody else change it, until then: native memory is read by address, so closing an arena
- * from another thread in the middle of a call is as wrong as in C.
+ * and unchanged by other threads, until then: native memory is read by address, so closing an arena
+ * from another thread in the middle of a call is a use after free.
  *
  * <p><b>Errors.</b> All arguments are checked before a byte is written: {@link
  * IllegalArgumentException} for wrong counts, short or overlapping shards, {@link
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * The system property {@value Kernels#PROPERTY} forces one kernel.
  */
 public final class ErasureCode {
-  /** Most shards of one code, data and parity together. */
+  /** The maximum number of shards in a code, data and parity together. */
   public static final int MAX_SHARDS = 255;
 
   private final String name;
@@ -92,10 +92,10 @@ public final class ErasureCode {
     return new ErasureCode("mirror-" + copies, Matrix.of(copies, 1, (r, c) -> 1), kernel);
   }
 
-  private static void checkSize(String what, int k, int m) {
+  private static void checkSize(String label, int k, int m) {
     if (k < 1 || m < 0 || k > MAX_SHARDS || m > MAX_SHARDS - k) {
       throw new IllegalArgumentException(
-          what
+          label
               + " needs at least 1 data shard, and 1 to "
               + MAX_SHARDS
               + " shards in all, but k="
@@ -212,7 +212,7 @@ public final class ErasureCode {
    * @param dataIndex which data shard changed, 0 to k-1
    * @param delta old content exclusive-or new content, see {@link #difference}
    * @param parity m shards of the old content, changed in place; {@code null} for one that is not
-   *     here
+   *     to be updated
    * @param length bytes of each shard
    */
   public void applyDelta(
@@ -256,8 +256,8 @@ public final class ErasureCode {
    * @param parity m shards; {@code null} for one that is not to be compared
    * @param length bytes of each shard
    * @return 0 to m-1: the first parity shard of those that disagree at the lowest offsets; -1 if
-   *     all agree. Which shard of the stripe is wrong cannot be told from one disagreement: a wrong
-   *     data shard makes every parity disagree
+   *     all agree. One mismatch does not identify the wrong shard: a wrong data shard makes every
+   *     parity disagree
    */
   public int firstBadParity(
       @Nullable MemorySegment[] data, @Nullable MemorySegment[] parity, long length) {
@@ -299,7 +299,7 @@ public final class ErasureCode {
     return name;
   }
 
-  /** The plan of {@link #difference}, made at first use. */
+  /** The plan of {@link #difference}, created on first use. */
   private static final class Difference {
     static final Plan PLAN = difference();
 

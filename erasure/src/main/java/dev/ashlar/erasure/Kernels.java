@@ -34,7 +34,7 @@ final class Kernels {
   /**
    * The kernel that codes use.
    *
-   * @throws IllegalArgumentException if {@value #PROPERTY} names a kernel that is not there
+   * @throws IllegalArgumentException if {@value #PROPERTY} names an unavailable kernel
    */
   static Kernel preferred() {
     String forced = System.getProperty(PROPERTY, "auto");
@@ -85,7 +85,7 @@ final class Kernels {
     }
   }
 
-  /** In a class of its own, since the Vector API may not be there. */
+  /** In a class of its own, since the Vector API may be unavailable. */
   private static final class Longest {
     static final int VECTOR_BITS = ByteVector.SPECIES_PREFERRED.vectorBitSize();
   }

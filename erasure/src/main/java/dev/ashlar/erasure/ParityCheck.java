@@ -35,11 +35,11 @@ record ParityCheck(
     return -1;
   }
 
-  private static void checkReadable(String what, @Nullable MemorySegment[] shards, long length) {
+  private static void checkReadable(String label, @Nullable MemorySegment[] shards, long length) {
     for (int i = 0; i < shards.length; i++) {
       MemorySegment shard = shards[i];
       if (shard != null) {
-        ShardCheck.readable(what, i, shard, length);
+        ShardCheck.readable(label, i, shard, length);
       }
     }
   }

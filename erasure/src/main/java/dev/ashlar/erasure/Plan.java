@@ -24,7 +24,7 @@ final class Plan {
   /**
    * Solves the equations of {@code pattern}.
    *
-   * @param generator k + m rows that make each shard from the data shards
+   * @param generator k + m rows that derive each shard from the data shards
    */
   static Plan solve(Matrix generator, Pattern pattern, Kernel kernel) {
     int[] known = pattern.known();
@@ -44,7 +44,7 @@ final class Plan {
     return sources;
   }
 
-  /** Indexes of the shards that are made, ascending, in the order {@link #run} takes them. */
+  /** Indexes of the shards that are computed, ascending, in the order {@link #run} takes them. */
   int[] targets() {
     return targets;
   }
@@ -74,7 +74,7 @@ final class Plan {
     run(from, to, length);
   }
 
-  /** Checks the segments, then makes the targets. */
+  /** Checks the segments, then computes the targets. */
   void run(MemorySegment[] from, MemorySegment[] to, long length) {
     ShardCheck.length(length);
     for (int s = 0; s < from.length; s++) {

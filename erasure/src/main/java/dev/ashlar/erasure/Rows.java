@@ -16,7 +16,7 @@ final class Rows implements AutoCloseable {
   /** With the array header, one cache line: consecutive rows then have the same alignment. */
   private static final int PADDING = 48;
 
-  /** The row of zeros, which nobody writes. */
+  /** The row of zeros, which is never written. */
   static final int ZEROS = 0;
 
   private static final ArrayBlockingQueue<Rows> IDLE =

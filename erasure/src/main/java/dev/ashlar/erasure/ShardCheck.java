@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 final class ShardCheck {
   private ShardCheck() {}
 
-  static void count(String what, @Nullable MemorySegment[] shards, int expected, String code) {
+  static void count(String label, @Nullable MemorySegment[] shards, int expected, String code) {
     if (shards.length != expected) {
       throw new IllegalArgumentException(
-          code + " takes " + expected + " " + what + " but was given " + shards.length);
+          code + " takes " + expected + " " + label + " but was given " + shards.length);
     }
   }
 
@@ -20,10 +20,10 @@ final class ShardCheck {
     }
   }
 
-  static void readable(String what, int index, MemorySegment shard, long length) {
+  static void readable(String label, int index, MemorySegment shard, long length) {
     if (shard.byteSize() < length) {
       throw new IllegalArgumentException(
-          what
+          label
               + " "
               + index
               + " has "
@@ -33,18 +33,19 @@ final class ShardCheck {
               + " to code; pad it with zeros");
     }
     if (!shard.scope().isAlive()) {
-      throw new IllegalStateException(what + " " + index + " lies in memory that was closed");
+      throw new IllegalStateException(label + " " + index + " lies in memory that was closed");
     }
     if (!shard.isAccessibleBy(Thread.currentThread())) {
       throw new WrongThreadException(
-          what + " " + index + " belongs to another thread; use a shared arena");
+          label + " " + index + " belongs to another thread; use a shared arena");
     }
   }
 
-  static void writable(String what, int index, MemorySegment shard, long length) {
-    readable(what, index, shard, length);
+  static void writable(String label, int index, MemorySegment shard, long length) {
+    readable(label, index, shard, length);
     if (shard.isReadOnly()) {
-      throw new IllegalArgumentException(what + " " + index + " is to be written but is read-only");
+      throw new IllegalArgumentException(
+          label + " " + index + " is to be written but is read-only");
     }
   }
 

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * Runs the passes of a product over blocks of 4 KiB, so that all passes find a block of every shard
  * in the L1 cache.
  *
- * <p>Passes know native memory and whole steps only. Heap shards, and the odd bytes at the end of
- * native ones, go through a copy in native scratch memory, a block at a time.
+ * <p>Passes handle native memory and whole steps only. Heap shards, and the remaining bytes at the
+ * end of native ones, go through a copy in native scratch memory, a block at a time.
  */
 final class VectorTransform implements Transform {
   private static final int BLOCK_BYTES = 4096;

@@ -115,8 +115,8 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
     return new Policy(kind, k, Integer.parseInt(t.group(3)), cell, block);
   }
 
-  private static int kib(@Nullable String text, int otherwise) {
-    return text == null ? otherwise : Integer.parseInt(text) << 10;
+  private static int kib(@Nullable String text, int defaultValue) {
+    return text == null ? defaultValue : Integer.parseInt(text) << 10;
   }
 
   /** Blocks of a chunk: k + m. */

@@ -71,8 +71,8 @@ public final class RealWorld implements World {
 
       @Override
       public boolean await(long ns) throws InterruptedException {
-        boolean was = raised.tryAcquire(ns, TimeUnit.NANOSECONDS);
-        return raised.drainPermits() > 0 || was; // includes a signal raised just now
+        boolean wasRaised = raised.tryAcquire(ns, TimeUnit.NANOSECONDS);
+        return raised.drainPermits() > 0 || wasRaised; // includes a signal raised just now
       }
     };
   }

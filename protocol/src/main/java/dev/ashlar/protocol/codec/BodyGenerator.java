@@ -81,9 +81,10 @@ final class BodyGenerator {
       // Without a branch there is no need of stack maps, which are most of the work.
       byte[] code =
           ClassFile.of(ClassFile.StackMapsOption.DROP_STACK_MAPS).build(name, generator::describe);
-      MethodHandles.Lookup home = MethodHandles.privateLookupIn(type, MethodHandles.lookup());
+      MethodHandles.Lookup lookup = MethodHandles.privateLookupIn(type, MethodHandles.lookup());
       Class<?> body =
-          home.defineHiddenClassWithClassData(
+          lookup
+              .defineHiddenClassWithClassData(
                   code,
                   List.copyOf(generator.codecs),
                   true,

@@ -146,11 +146,12 @@ public final class RecordInput {
   }
 
   /**
-   * Reads a count, and checks that so many items of at least {@code eachBytes} fit in the record.
+   * Reads a count, and checks that so many items of at least {@code minItemBytes} fit in the
+   * record.
    */
-  int count(int eachBytes) throws DecodeException {
+  int count(int minItemBytes) throws DecodeException {
     long count = unsigned();
-    if (count < 0 || count > (limit - position) / eachBytes) {
+    if (count < 0 || count > (limit - position) / minItemBytes) {
       throw invalid(
           "a length of "
               + Long.toUnsignedString(count)
@@ -200,9 +201,9 @@ public final class RecordInput {
     depth--;
   }
 
-  DecodeException invalid(String what) {
+  DecodeException invalid(String problem) {
     return new DecodeException(
-        ErrorCode.INVALID, "Bad encoding: " + what + ", before byte " + position);
+        ErrorCode.INVALID, "Bad encoding: " + problem + ", before byte " + position);
   }
 
   private void checkUtf8(int from, int length) throws DecodeException {

@@ -31,9 +31,9 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   /** A connection is replaced this long before the server's certificate expires. */
   private static final Duration EXPIRY_MARGIN = Duration.ofHours(1);
 
-  private final ConnectionSlot lane;
+  private final ConnectionSlot slot;
   private final @Nullable Credentials credentials;
-  private final @Nullable PeerIdentity own;
+  private final @Nullable PeerIdentity localIdentity;
   private final Channel channel;
   private final Role expected;
   private final LongObjectHashMap<PendingRequest> waiting = new LongObjectHashMap<>();
@@ -52,10 +52,10 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   private @Nullable AshlarException reason;
 
   ClientConnection(
-      ConnectionSlot lane, Channel channel, Role expected, @Nullable Credentials credentials) {
+      ConnectionSlot slot, Channel channel, Role expected, @Nullable Credentials credentials) {
     this.credentials = credentials;
-    own = credentials == null ? null : credentials.identity();
-    this.lane = lane;
+    localIdentity = credentials == null ? null : credentials.identity();
+    this.slot = slot;
     this.channel = channel;
     this.expected = expected;
   }
@@ -83,7 +83,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       close(
           new AshlarException(
               ErrorCode.TIMEOUT,
-              "No memory to send a request to " + lane + ": " + e.getMessage(),
+              "No memory to send a request to " + slot + ": " + e.getMessage(),
               e));
     }
   }
@@ -94,16 +94,16 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
 
   /**
    * Fails the requests that have timed out. Returns the earliest remaining deadline, or {@code
-   * none}.
+   * noDeadline}.
    */
-  long expire(long nowNs, long none) {
-    long earliest = none;
+  long expire(long nowNs, long noDeadline) {
+    long earliest = noDeadline;
     List<Long> expired = new ArrayList<>();
     for (var entry : waiting.entries()) {
       PendingRequest request = entry.value();
       if (request.deadlineNs() - nowNs <= 0) {
         expired.add(entry.key());
-      } else if (earliest == none || request.deadlineNs() - earliest < 0) {
+      } else if (earliest == noDeadline || request.deadlineNs() - earliest < 0) {
         earliest = request.deadlineNs();
       }
     }
@@ -111,26 +111,26 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       PendingRequest request = waiting.remove(id);
       request.fail(
           ErrorCode.TIMEOUT,
-          lane + " did not answer " + request.what() + " in time: it may or may not have happened");
+          slot + " did not answer " + request.name() + " in time: it may or may not have happened");
     }
     unanswered |= !expired.isEmpty();
-    if (!expired.isEmpty() && nowNs - silentSinceNs > lane.options().silence().toNanos()) {
+    if (!expired.isEmpty() && nowNs - silentSinceNs > slot.options().silence().toNanos()) {
       close(
           new AshlarException(
               ErrorCode.TIMEOUT,
-              lane
+              slot
                   + " has been silent for "
-                  + lane.options().silence().toSeconds()
+                  + slot.options().silence().toSeconds()
                   + " s: closing the connection"));
     }
     return earliest;
   }
 
   /**
-   * @param why the cause reported to the requests in flight
+   * @param cause the cause reported to the requests in flight
    */
-  void close(AshlarException why) {
-    reason = why;
+  void close(AshlarException cause) {
+    reason = cause;
     stop();
     var _ = channel.close();
   }
@@ -150,7 +150,8 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   /** Whether this side has a new certificate, or the server's is about to expire. */
   boolean isOutdated() {
     return credentials != null
-        && (!credentials.identity().equals(own) || System.currentTimeMillis() > replaceAtMs);
+        && (!credentials.identity().equals(localIdentity)
+            || System.currentTimeMillis() > replaceAtMs);
   }
 
   @Override
@@ -188,17 +189,17 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
             default -> new AshlarException(ErrorCode.UNAVAILABLE, message, cause);
           };
     }
-    AshlarException why = reason;
-    channel.eventLoop().execute(() -> close(why)); // after the alert is written
+    AshlarException rejection = reason;
+    channel.eventLoop().execute(() -> close(rejection)); // after the alert is written
   }
 
   @Override
-  public void onInvalidPeer(String why) {
-    close(new AshlarException(ErrorCode.UNAVAILABLE, untrusted(why)));
+  public void onInvalidPeer(String reason) {
+    close(new AshlarException(ErrorCode.UNAVAILABLE, untrusted(reason)));
   }
 
-  private String untrusted(String why) {
-    return "No secure connection to " + lane + ": " + why;
+  private String untrusted(String reason) {
+    return "No secure connection to " + slot + ": " + reason;
   }
 
   @Override
@@ -214,12 +215,12 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       return; // a refusal follows, with the reason
     }
     if (VersionRange.SUPPORTED.contains(version)) {
-      lane.onReady(this);
+      slot.onReady(this);
     } else {
       close(
           new AshlarException(
               ErrorCode.UNSUPPORTED_VERSION,
-              lane
+              slot
                   + " chose protocol version "
                   + version
                   + ", but this program speaks "
@@ -242,7 +243,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     }
     answered(request, header, payload);
     waiting.remove(id); // last, so that a reply lost to an OOM still fails its request
-    lane.onAnswer();
+    slot.onAnswer();
   }
 
   private void answered(PendingRequest request, byte[] header, ByteBuf payload) {
@@ -255,9 +256,9 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
           new AshlarException(
               ErrorCode.INTERNAL,
               "The answer of "
-                  + lane
+                  + slot
                   + " to "
-                  + request.what()
+                  + request.name()
                   + " cannot be read: "
                   + e.getMessage(),
               e));
@@ -275,45 +276,45 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
   }
 
   private void refused(byte[] header) {
-    AshlarException why;
+    AshlarException cause;
     try {
-      why =
+      cause =
           RecordCodec.decodeMessage(ByteBuffer.wrap(header)) instanceof ErrorReply error
               ? new AshlarException(error.code(), error.detail())
               : new AshlarException(
-                  ErrorCode.UNAVAILABLE, lane + " refused the connection without a reason");
+                  ErrorCode.UNAVAILABLE, slot + " refused the connection without a reason");
     } catch (DecodeException e) {
-      why =
+      cause =
           new AshlarException(
               ErrorCode.UNAVAILABLE,
-              lane + " refused the connection for a reason that cannot be read: " + e.getMessage(),
+              slot + " refused the connection for a reason that cannot be read: " + e.getMessage(),
               e);
     }
-    close(why.code() == ErrorCode.PERMISSION ? TlsFailure.refusal(why.getMessage()) : why);
+    close(cause.code() == ErrorCode.PERMISSION ? TlsFailure.refusal(cause.getMessage()) : cause);
   }
 
   @Override
-  void onProtocolError(ChannelHandlerContext ctx, String what) {
-    LOG.warn("The connection to {} is closed: {}", lane, what);
+  void onProtocolError(ChannelHandlerContext ctx, String problem) {
+    LOG.warn("The connection to {} is closed: {}", slot, problem);
     close(
         new AshlarException(
-            ErrorCode.UNAVAILABLE, "The connection to " + lane + " is closed: " + what));
+            ErrorCode.UNAVAILABLE, "The connection to " + slot + " is closed: " + problem));
   }
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext ctx) {
-    lane.onWritable();
+    slot.onWritable();
     ctx.fireChannelWritabilityChanged();
   }
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     super.channelInactive(ctx);
-    AshlarException why =
+    AshlarException cause =
         reason == null
             ? new AshlarException(
                 ErrorCode.UNAVAILABLE,
-                "The connection to " + lane + " was closed by the other side")
+                "The connection to " + slot + " was closed by the other side")
             : reason;
     List<PendingRequest> lost = List.copyOf(waiting.values());
     waiting.clear();
@@ -322,14 +323,14 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
           new AshlarException(
               ErrorCode.TIMEOUT,
               "The connection to "
-                  + lane
+                  + slot
                   + " was lost during "
-                  + request.what()
+                  + request.name()
                   + ", which may or may not have happened: "
-                  + why.getMessage(),
-              why));
+                  + cause.getMessage(),
+              cause));
     }
-    lane.onClosed(this, why);
+    slot.onClosed(this, cause);
   }
 
   @Override
@@ -338,7 +339,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       reason =
           new AshlarException(
               ErrorCode.UNAVAILABLE,
-              "The connection to " + lane + " broke: " + cause.getMessage(),
+              "The connection to " + slot + " broke: " + cause.getMessage(),
               cause);
     }
     var _ = ctx.close();

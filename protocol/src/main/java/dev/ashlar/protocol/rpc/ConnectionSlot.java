@@ -40,7 +40,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
   private final QueueLimit limit;
   private final Backoff backoff = new Backoff();
   private final ArrayDeque<PendingRequest> queue = new ArrayDeque<>();
-  private final DeadlineTimer alarm;
+  private final DeadlineTimer deadlineTimer;
 
   /** The current connection, established or not. */
   private @Nullable ClientConnection connection;
@@ -64,7 +64,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     this.options = options;
     this.outbox = new EventLoopQueue<>(loop, this);
     this.limit = new QueueLimit(options.queuedRequests(), options.queuedBytes());
-    this.alarm = new DeadlineTimer(loop, this::expire);
+    this.deadlineTimer = new DeadlineTimer(loop, this::expire);
   }
 
   RpcOptions options() {
@@ -93,7 +93,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
   @Override
   public void take(PendingRequest request) {
     queue.add(request);
-    alarm.scheduleBy(request.deadlineNs());
+    deadlineTimer.scheduleBy(request.deadlineNs());
   }
 
   @Override
@@ -214,15 +214,16 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
             new ChannelInitializer<>() {
               @Override
               protected void initChannel(Channel channel) throws SSLException {
-                ClientConnection made =
+                ClientConnection created =
                     new ClientConnection(ConnectionSlot.this, channel, expected, credentials);
-                connection = made;
+                connection = created;
                 if (credentials == null) {
-                  channel.config().setRecvByteBufAllocator(new PayloadAllocator(made));
+                  channel.config().setRecvByteBufAllocator(new PayloadAllocator(created));
                 } else {
-                  TlsGate.install(channel, credentials.clientContext(), credentials.peers(), made);
+                  TlsGate.install(
+                      channel, credentials.clientContext(), credentials.peers(), created);
                 }
-                channel.pipeline().addLast(made);
+                channel.pipeline().addLast(created);
               }
             })
         .connect(target)
@@ -230,25 +231,26 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
           Throwable cause = done.cause();
           if (cause != null) {
             // If no channel could be created (no descriptor), this runs on Netty's global thread.
-            onLoop(
-                () -> connectFailed(why(cause), cause, cause instanceof ConnectTimeoutException));
+            onLoop(() ->
+                connectFailed(
+                    describeFailure(cause), cause, cause instanceof ConnectTimeoutException));
           }
         });
   }
 
   /** Shortens the most common error, whose system message repeats the call and the address. */
-  private static String why(Throwable cause) {
+  private static String describeFailure(Throwable cause) {
     String text = String.valueOf(cause.getMessage());
     return cause instanceof ConnectException && text.contains("Connection refused")
         ? "connection refused"
         : text;
   }
 
-  private void connectFailed(String why, @Nullable Throwable cause, boolean outOfTime) {
+  private void connectFailed(String reason, @Nullable Throwable cause, boolean outOfTime) {
     if (!connecting) {
       return;
     }
-    String text = "No connection to " + this + ": " + why;
+    String text = "No connection to " + this + ": " + reason;
     AshlarException error =
         cause == null
             ? new AshlarException(ErrorCode.UNAVAILABLE, text)
@@ -276,8 +278,8 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     }
   }
 
-  void onReady(ClientConnection made) {
-    if (made == connection && !closed) {
+  void onReady(ClientConnection created) {
+    if (created == connection && !closed) {
       endConnecting();
       ready = true;
       backoff.connected();
@@ -298,22 +300,23 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     }
   }
 
-  void onClosed(ClientConnection lost, AshlarException why) {
+  void onClosed(ClientConnection lost, AshlarException cause) {
     if (lost != connection) {
       return;
     }
     if (!ready) {
-      giveUp(why, false);
+      giveUp(cause, false);
       return;
     }
     ready = false;
     connection = null;
-    backoff.failed(why, System.nanoTime(), why.code() == ErrorCode.TIMEOUT);
-    failQueue(new AshlarException(ErrorCode.UNAVAILABLE, String.valueOf(why.getMessage()), why));
+    backoff.failed(cause, System.nanoTime(), cause.code() == ErrorCode.TIMEOUT);
+    failQueue(
+        new AshlarException(ErrorCode.UNAVAILABLE, String.valueOf(cause.getMessage()), cause));
   }
 
-  private long expire(long nowNs, long none) {
-    long earliest = none;
+  private long expire(long nowNs, long noDeadline) {
+    long earliest = noDeadline;
     for (Iterator<PendingRequest> i = queue.iterator(); i.hasNext(); ) {
       PendingRequest request = i.next();
       if (request.deadlineNs() - nowNs <= 0) {
@@ -321,15 +324,16 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
         limit.release(request.payloadBytes());
         request.fail(
             ErrorCode.UNAVAILABLE,
-            this + " did not accept " + request.what() + " in time: it was not sent");
-      } else if (earliest == none || request.deadlineNs() - earliest < 0) {
+            this + " did not accept " + request.name() + " in time: it was not sent");
+      } else if (earliest == noDeadline || request.deadlineNs() - earliest < 0) {
         earliest = request.deadlineNs();
       }
     }
     ClientConnection present = connection;
     if (present != null) {
-      long sent = present.expire(nowNs, none);
-      earliest = earliest == none || sent != none && sent - earliest < 0 ? sent : earliest;
+      long sent = present.expire(nowNs, noDeadline);
+      earliest =
+          earliest == noDeadline || sent != noDeadline && sent - earliest < 0 ? sent : earliest;
     }
     pump(); // expired requests have freed capacity
     return earliest;
@@ -346,7 +350,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
   private void closeNow() {
     closed = true;
     endConnecting();
-    alarm.cancel();
+    deadlineTimer.cancel();
     ready = false;
     AshlarException error = new AshlarException(ErrorCode.UNAVAILABLE, "The client is closed");
     ClientConnection last = connection;

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 final class DeadlineTimer {
   /** The timer's callback. */
   interface Action {
-    /** Handles the expired deadlines. Returns the earliest remaining one, or {@code none}. */
-    long run(long nowNs, long none);
+    /** Handles the expired deadlines. Returns the earliest remaining one, or {@code noDeadline}. */
+    long run(long nowNs, long noDeadline);
   }
 
   /** The minimum delay, so that deadlines close together are handled in one run. */

@@ -14,13 +14,13 @@ final class EventLoopQueue<T> {
   /** Consumes the items. */
   interface Receiver<T> {
     /** On the event loop. Must not throw. */
-    void take(T thing);
+    void take(T item);
 
     /** On the event loop, after some were taken. Must not throw. */
     void flush();
 
     /** Releases an item after the event loop has shut down. Runs on any producer's thread. */
-    void drop(T thing);
+    void drop(T item);
   }
 
   private final EventLoop loop;
@@ -33,8 +33,8 @@ final class EventLoopQueue<T> {
     this.receiver = receiver;
   }
 
-  void add(T thing) {
-    queue.add(thing);
+  void add(T item) {
+    queue.add(item);
     if (scheduled.compareAndSet(false, true)) {
       try {
         loop.execute(this::drain);
@@ -46,18 +46,18 @@ final class EventLoopQueue<T> {
 
   private void drain() {
     scheduled.set(false);
-    T thing;
-    while ((thing = queue.poll()) != null) {
-      receiver.take(thing);
+    T item;
+    while ((item = queue.poll()) != null) {
+      receiver.take(item);
     }
     receiver.flush();
   }
 
   private void dropAll() {
     scheduled.set(false);
-    T thing;
-    while ((thing = queue.poll()) != null) {
-      receiver.drop(thing);
+    T item;
+    while ((item = queue.poll()) != null) {
+      receiver.drop(item);
     }
   }
 }

@@ -64,7 +64,7 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
       ByteBuf framePayload);
 
   /** Handles malformed input. Nothing more is read, and the subclass must close the connection. */
-  abstract void onProtocolError(ChannelHandlerContext ctx, String what);
+  abstract void onProtocolError(ChannelHandlerContext ctx, String problem);
 
   /** A TLS handshake arrived in place of the greeting. */
   void onUnexpectedTls(ChannelHandlerContext ctx) {
@@ -93,13 +93,14 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
    */
   final long partial() {
     ByteBuf buffer = payload;
-    boolean begun =
+    boolean inFrame =
         part == Part.HEADER || part == Part.PAYLOAD || part == Part.PREFIX && filled > 0;
-    if (paused || !begun) {
+    if (paused || !inFrame) {
       return -1;
     }
-    long come = part == Part.PAYLOAD && buffer != null ? 1L << 28 | buffer.writerIndex() : filled;
-    return frames << 32 | come;
+    long received =
+        part == Part.PAYLOAD && buffer != null ? 1L << 28 | buffer.writerIndex() : filled;
+    return frames << 32 | received;
   }
 
   /** Reads no more frames until {@link #resume}. */
@@ -255,11 +256,11 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
     frames++;
     onMemory(-payloadLength);
     ByteBuf whole = payload == null ? Unpooled.EMPTY_BUFFER : payload;
-    byte[] itsHeader = header;
+    byte[] completeHeader = header;
     payload = null;
     header = NO_BYTES;
     expect(Part.PREFIX, Frames.PREFIX_BYTES);
-    onFrame(ctx, kind, id, itsHeader, whole);
+    onFrame(ctx, kind, id, completeHeader, whole);
   }
 
   private void expect(Part next, int bytes) {
@@ -271,9 +272,9 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
     }
   }
 
-  private void protocolError(ChannelHandlerContext ctx, String what) {
+  private void protocolError(ChannelHandlerContext ctx, String problem) {
     stop();
-    onProtocolError(ctx, what);
+    onProtocolError(ctx, problem);
   }
 
   @Override

@@ -32,7 +32,7 @@ final class Frames {
   /** Length, kind, id, header length. */
   static final int PREFIX_BYTES = 17;
 
-  /** What the length field counts besides header and payload. */
+  /** The bytes that the length field counts in addition to header and payload. */
   static final int COUNTED_BYTES = PREFIX_BYTES - 4;
 
   /** Longest header. */

@@ -20,42 +20,48 @@ public final class LeaderFinder {
   private final List<String> configured;
   private final List<String> masters;
 
-  /** Neighbouring ports, until they prove to belong to the cluster of the first address. */
-  private final Set<String> guesses = new HashSet<>();
+  /**
+   * Guessed addresses on neighbouring ports, until they are confirmed to belong to the cluster of
+   * the first address.
+   */
+  private final Set<String> unconfirmed = new HashSet<>();
 
   private int current;
 
   /** The position in the round-robin order, which hints do not change. */
-  private int turn;
+  private int roundRobinIndex;
 
   /** The hints followed in a row. Followers with outdated views may name each other. */
-  private int hints;
+  private int consecutiveHints;
 
   public LeaderFinder(List<String> masters) {
     this.configured = List.copyOf(masters);
     this.masters = new ArrayList<>(masters);
   }
 
-  /** With candidates beyond the given addresses, which may belong to another cluster. */
+  /**
+   * Also tries candidates beyond the given addresses. They need {@link #confirm}, because they may
+   * belong to another cluster.
+   */
   public LeaderFinder(List<String> given, List<String> candidates) {
     this(candidates);
-    candidates.stream().filter(c -> !given.contains(c)).forEach(guesses::add);
+    candidates.stream().filter(c -> !given.contains(c)).forEach(unconfirmed::add);
   }
 
   public synchronized boolean isGuess(String address) {
-    return guesses.contains(address);
+    return unconfirmed.contains(address);
   }
 
   /** Trusts a guessed address if its cluster lists the given address among its masters. */
-  public void confirm(String guess, List<String> itsMasters) throws AshlarException {
+  public void confirm(String guess, List<String> listedMasters) throws AshlarException {
     String given = all().getFirst();
-    if (itsMasters.stream().noneMatch(master -> sameEndpoint(given, master))) {
+    if (listedMasters.stream().noneMatch(master -> sameEndpoint(given, master))) {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE,
           "the master at " + guess + " belongs to a cluster that does not include " + given);
     }
     synchronized (this) {
-      guesses.remove(guess);
+      unconfirmed.remove(guess);
     }
   }
 
@@ -84,7 +90,7 @@ public final class LeaderFinder {
   }
 
   public synchronized List<String> all() {
-    return masters.stream().filter(m -> !guesses.contains(m)).toList();
+    return masters.stream().filter(m -> !unconfirmed.contains(m)).toList();
   }
 
   /**
@@ -93,23 +99,23 @@ public final class LeaderFinder {
    */
   public synchronized void failed(String address) {
     if (masters.get(current).equals(address)) {
-      turn = (turn + 1) % masters.size();
-      current = turn;
-      hints = 0;
+      roundRobinIndex = (roundRobinIndex + 1) % masters.size();
+      current = roundRobinIndex;
+      consecutiveHints = 0;
     }
   }
 
   /**
-   * Follows a hint from {@code address} that {@code leader} leads. Returns false if it is of no
-   * use.
+   * Follows a redirect from {@code address} to {@code leader}. Returns false if the hint is
+   * unusable.
    */
   public synchronized boolean hint(String address, String leader) {
     if (leader.isEmpty()
         || leader.equals(address)
-        || (address.equals(current()) && ++hints > masters.size())) {
+        || (address.equals(current()) && ++consecutiveHints > masters.size())) {
       return false;
     }
-    if (!learn(leader)) {
+    if (!addAddress(leader)) {
       return false;
     }
     current = masters.indexOf(leader);
@@ -121,18 +127,18 @@ public final class LeaderFinder {
    * forgotten, because another cluster may reuse them.
    */
   public synchronized void answered(List<String> members) {
-    hints = 0;
+    consecutiveHints = 0;
     if (!members.isEmpty()) {
       String leader = current();
       masters.removeIf(m -> !m.equals(leader) && !configured.contains(m) && !members.contains(m));
-      members.forEach(this::learn);
+      members.forEach(this::addAddress);
       current = masters.indexOf(leader);
-      turn %= masters.size();
+      roundRobinIndex %= masters.size();
     }
   }
 
-  private boolean learn(String address) {
-    guesses.remove(address);
+  private boolean addAddress(String address) {
+    unconfirmed.remove(address);
     return masters.contains(address) || (masters.size() < MAX_MASTERS && masters.add(address));
   }
 }

@@ -6,20 +6,20 @@ import java.nio.ByteBuffer;
 
 /** A reference-counted Netty buffer over direct memory that another component owns. */
 public final class LentBuffer extends UnpooledDirectByteBuf {
-  private final Runnable giveBack;
+  private final Runnable onRelease;
 
   /**
    * All of {@code memory} is readable at first.
    *
-   * @param giveBack run once, by the thread that releases the last reference
+   * @param onRelease run once, by the thread that releases the last reference
    */
-  public LentBuffer(ByteBuffer memory, Runnable giveBack) {
+  public LentBuffer(ByteBuffer memory, Runnable onRelease) {
     super(UnpooledByteBufAllocator.DEFAULT, memory, memory.capacity());
-    this.giveBack = giveBack;
+    this.onRelease = onRelease;
   }
 
   @Override
   protected void deallocate() {
-    giveBack.run();
+    onRelease.run();
   }
 }

@@ -34,19 +34,19 @@ public final class PayloadPool {
       new PayloadPool(
           CompletableFuture.delayedExecutor(TRIM_SECONDS, TimeUnit.SECONDS, Runnable::run));
 
-  private final Executor later;
+  private final Executor trimExecutor;
   private @Nullable HugePages pages;
 
   // One bit for each slot.
-  private long lent;
+  private long slotsInUse;
   private long usedSinceTrim;
   private long resident;
 
   /**
-   * @param later runs a task after the delay for which unused memory is kept
+   * @param trimExecutor runs a task after the delay for which unused memory is kept
    */
-  PayloadPool(Executor later) {
-    this.later = later;
+  PayloadPool(Executor trimExecutor) {
+    this.trimExecutor = trimExecutor;
   }
 
   /** Returns an empty direct buffer of exactly this capacity, which the caller releases. */
@@ -72,7 +72,7 @@ public final class PayloadPool {
       pages = HugePages.map(SLOTS / SLOTS_PER_PAGE);
     }
     boolean pair = bytes > SLOT_BYTES;
-    long free = pair ? ~(lent | lent >>> 1) & EVEN_SLOTS : ~lent;
+    long free = pair ? ~(slotsInUse | slotsInUse >>> 1) & EVEN_SLOTS : ~slotsInUse;
     int slot = Long.numberOfTrailingZeros(free); // the lowest, so that few pages are in use
     if (pages == null || slot == SLOTS) {
       return null;
@@ -80,16 +80,16 @@ public final class PayloadPool {
     long bits = (pair ? 3L : 1L) << slot;
     ByteBuf buffer = new LentBuffer(pages.slice(slot * SLOT_BYTES, bytes), () -> returned(bits));
     if (resident == 0) {
-      later.execute(this::trim);
+      trimExecutor.execute(this::trim);
     }
-    lent |= bits;
+    slotsInUse |= bits;
     usedSinceTrim |= bits;
     resident |= bits;
     return buffer.clear();
   }
 
   private synchronized void returned(long bits) {
-    lent &= ~bits;
+    slotsInUse &= ~bits;
   }
 
   /** Releases the pages that have not been used since the last trim. */
@@ -101,9 +101,9 @@ public final class PayloadPool {
         resident &= ~slots;
       }
     }
-    usedSinceTrim = lent;
+    usedSinceTrim = slotsInUse;
     if (resident != 0) {
-      later.execute(this::trim);
+      trimExecutor.execute(this::trim);
     }
   }
 

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
  * the event loop of its {@link ConnectionSlot}.
  */
 final class PendingRequest {
-  private final String what;
+  private final String name;
   private final byte[] header;
   private final ByteBuf payload;
   private final int payloadBytes;
@@ -19,11 +19,11 @@ final class PendingRequest {
   private boolean sent;
 
   /**
-   * @param what name of the request, for errors
+   * @param name name of the request, for errors
    * @param deadlineNs in the time of System.nanoTime
    */
-  PendingRequest(String what, byte[] header, ByteBuf payload, long deadlineNs) {
-    this.what = what;
+  PendingRequest(String name, byte[] header, ByteBuf payload, long deadlineNs) {
+    this.name = name;
     this.header = header;
     this.payload = payload;
     this.payloadBytes = payload.readableBytes();
@@ -34,8 +34,8 @@ final class PendingRequest {
     return answer;
   }
 
-  String what() {
-    return what;
+  String name() {
+    return name;
   }
 
   int payloadBytes() {

@@ -35,7 +35,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   private final EventLoops loops;
   private final RpcOptions options;
   private final @Nullable Credentials credentials;
-  private final Map<String, ConnectionSlot[]> lanes = new ConcurrentHashMap<>();
+  private final Map<String, ConnectionSlot[]> slotsByAddress = new ConcurrentHashMap<>();
   private final AtomicBoolean closed = new AtomicBoolean();
 
   /**
@@ -91,14 +91,14 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       String hostPort, Message message, @Nullable ByteBuf payload, Duration timeout) {
     ByteBuf bytes = payload == null ? Unpooled.EMPTY_BUFFER : payload;
     try {
-      ConnectionSlot lane = lane(hostPort, message);
-      PendingRequest request = prepare(lane, message, bytes, timeout);
-      if (!lane.limit().tryAcquire(request.payloadBytes())) {
+      ConnectionSlot slot = slotFor(hostPort, message);
+      PendingRequest request = prepare(slot, message, bytes, timeout);
+      if (!slot.limit().tryAcquire(request.payloadBytes())) {
         throw new AshlarException(
             ErrorCode.RETRY,
             "Too many requests are queued for " + hostPort + ": send fewer at once, or try again");
       }
-      lane.submit(request);
+      slot.submit(request);
       return request.answer();
     } catch (AshlarException e) {
       bytes.release();
@@ -123,18 +123,18 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     }
     PendingRequest request;
     try {
-      ConnectionSlot lane = lane(hostPort, message);
-      request = prepare(lane, message, bytes, timeout);
-      if (!lane.limit().tryAcquire(request.payloadBytes(), timeout.toNanos())) {
+      ConnectionSlot slot = slotFor(hostPort, message);
+      request = prepare(slot, message, bytes, timeout);
+      if (!slot.limit().tryAcquire(request.payloadBytes(), timeout.toNanos())) {
         throw new AshlarException(
             ErrorCode.UNAVAILABLE,
             "Too many requests are queued for "
                 + hostPort
                 + ": "
-                + request.what()
+                + request.name()
                 + " was not sent in time");
       }
-      lane.submit(request);
+      slot.submit(request);
     } catch (AshlarException e) {
       bytes.release();
       throw e;
@@ -158,9 +158,9 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   @Override
   public void close() {
     if (closed.compareAndSet(false, true)) {
-      for (ConnectionSlot[] each : lanes.values()) {
-        for (ConnectionSlot lane : each) {
-          lane.close();
+      for (ConnectionSlot[] slots : slotsByAddress.values()) {
+        for (ConnectionSlot slot : slots) {
+          slot.close();
         }
       }
       loops.close();
@@ -168,24 +168,24 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   }
 
   private PendingRequest prepare(
-      ConnectionSlot lane, Message message, ByteBuf payload, Duration timeout)
+      ConnectionSlot slot, Message message, ByteBuf payload, Duration timeout)
       throws AshlarException {
-    AshlarException reason = lane.closedReason();
+    AshlarException reason = slot.closedReason();
     if (reason != null) {
       throw reason;
     }
-    String what = message.getClass().getSimpleName();
+    String requestName = message.getClass().getSimpleName();
     byte[] header;
     try {
       header = RecordCodec.encodeMessage(message);
     } catch (RuntimeException e) {
       throw new AshlarException(
-          ErrorCode.INVALID, what + " cannot be encoded: " + e.getMessage(), e);
+          ErrorCode.INVALID, requestName + " cannot be encoded: " + e.getMessage(), e);
     }
     if (header.length > Frames.HEADER_MAX || payload.readableBytes() > Frames.PAYLOAD_MAX) {
       throw new AshlarException(
           ErrorCode.TOO_LARGE,
-          what
+          requestName
               + " has "
               + header.length
               + " bytes and a payload of "
@@ -196,22 +196,22 @@ public final class RpcClient implements RpcSender, AutoCloseable {
               + Frames.PAYLOAD_MAX
               + ": split it");
     }
-    return new PendingRequest(what, header, payload, System.nanoTime() + timeout.toNanos());
+    return new PendingRequest(requestName, header, payload, System.nanoTime() + timeout.toNanos());
   }
 
   /** The last connection is for journal records, which must not queue behind bulk data. */
-  private ConnectionSlot lane(String hostPort, Message message) throws AshlarException {
-    ConnectionSlot[] known = lanes.get(hostPort);
+  private ConnectionSlot slotFor(String hostPort, Message message) throws AshlarException {
+    ConnectionSlot[] known = slotsByAddress.get(hostPort);
     if (known == null) {
       if (closed.get()) {
         throw new AshlarException(ErrorCode.UNAVAILABLE, "The client " + name + " is closed");
       }
       try {
         HostPort address = HostPort.parse(hostPort);
-        known = lanes.computeIfAbsent(hostPort, _ -> lanesTo(address));
+        known = slotsByAddress.computeIfAbsent(hostPort, _ -> createSlots(address));
         if (closed.get()) { // a concurrent close may have missed them
-          for (ConnectionSlot lane : known) {
-            lane.close();
+          for (ConnectionSlot slot : known) {
+            slot.close();
           }
         }
       } catch (IllegalArgumentException e) {
@@ -225,12 +225,12 @@ public final class RpcClient implements RpcSender, AutoCloseable {
             : ThreadLocalRandom.current().nextInt(shared)];
   }
 
-  private ConnectionSlot[] lanesTo(HostPort address) {
-    ConnectionSlot[] made = new ConnectionSlot[options.connectionsPerAddress() + 1];
-    for (int i = 0; i < made.length; i++) {
-      made[i] = new ConnectionSlot(address, expectedRole, loops, options, credentials);
+  private ConnectionSlot[] createSlots(HostPort address) {
+    ConnectionSlot[] slots = new ConnectionSlot[options.connectionsPerAddress() + 1];
+    for (int i = 0; i < slots.length; i++) {
+      slots[i] = new ConnectionSlot(address, expectedRole, loops, options, credentials);
     }
-    return made;
+    return slots;
   }
 
   private static RpcReply await(PendingRequest request, Duration timeout) throws AshlarException {
@@ -240,12 +240,12 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       throw e.getCause() instanceof AshlarException known
           ? new AshlarException(known.code(), String.valueOf(known.getMessage()), known)
           : new AshlarException(
-              ErrorCode.INTERNAL, request.what() + " failed unexpectedly: " + e.getCause(), e);
+              ErrorCode.INTERNAL, request.name() + " failed unexpectedly: " + e.getCause(), e);
     } catch (TimeoutException e) {
       request.discard();
       throw new AshlarException(
           ErrorCode.TIMEOUT,
-          request.what() + " was not answered in time: it may or may not have happened",
+          request.name() + " was not answered in time: it may or may not have happened",
           e);
     } catch (InterruptedException e) {
       request.discard();
@@ -253,7 +253,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       throw new AshlarException(
           ErrorCode.TIMEOUT,
           "Interrupted while waiting for the answer to "
-              + request.what()
+              + request.name()
               + ": it may or may not have happened",
           e);
     }

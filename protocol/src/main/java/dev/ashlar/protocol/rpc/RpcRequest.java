@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A request that a server received. Exactly one of the reply and fail methods must be called, once,
- * on any thread; a second one is an IllegalStateException. Where the connection is gone by then,
- * the reply is dropped and what it held is released all the same.
+ * on any thread; a second call throws IllegalStateException. If the connection has closed by then,
+ * the reply is dropped and its payload is still released.
  */
 public interface RpcRequest {
   Message message();
 
   /**
-   * Direct memory, empty if there was none. Owned by the handler, which releases it; also when it
+   * Direct memory, empty if there was none. Owned by the handler, which must release it even if it
    * fails the request.
    */
   ByteBuf payload();
@@ -34,7 +34,7 @@ public interface RpcRequest {
   void reply(Message message);
 
   /**
-   * @param payload ownership passes, in any case
+   * @param payload ownership passes to this object, even on failure
    */
   void reply(Message message, ByteBuf payload);
 
@@ -58,7 +58,7 @@ public interface RpcRequest {
   void reply(Message message, List<FileSlice> payload, Consumer<@Nullable Throwable> onSent);
 
   /**
-   * @param detail one sentence for a person (NOT_LEADER: the leader's address, or empty)
+   * @param detail a one-sentence message (NOT_LEADER: the leader's address, or empty)
    */
   void fail(ErrorCode code, String detail);
 

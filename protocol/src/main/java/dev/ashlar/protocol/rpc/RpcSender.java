@@ -30,7 +30,7 @@ public interface RpcSender {
   default RpcReply call(World world, String address, Message message, Duration timeout)
       throws AshlarException {
     CompletableFuture<RpcReply> answer = send(address, message, null, timeout);
-    String what = message.getClass().getSimpleName();
+    String requestName = message.getClass().getSimpleName();
     try {
       return world.await(answer, timeout.plus(GRACE).toNanos());
     } catch (ExecutionException e) {
@@ -38,12 +38,12 @@ public interface RpcSender {
         throw new AshlarException(known.code(), String.valueOf(known.getMessage()), known);
       }
       throw new AshlarException(
-          ErrorCode.INTERNAL, what + " failed unexpectedly: " + e.getCause(), e);
+          ErrorCode.INTERNAL, requestName + " failed unexpectedly: " + e.getCause(), e);
     } catch (TimeoutException e) {
       discard(answer);
       throw new AshlarException(
           ErrorCode.TIMEOUT,
-          what + " was not answered in time: it may or may not have happened",
+          requestName + " was not answered in time: it may or may not have happened",
           e);
     } catch (InterruptedException e) {
       discard(answer);
@@ -51,7 +51,7 @@ public interface RpcSender {
       throw new AshlarException(
           ErrorCode.TIMEOUT,
           "Interrupted while waiting for the answer to "
-              + what
+              + requestName
               + ": it may or may not have happened",
           e);
     }

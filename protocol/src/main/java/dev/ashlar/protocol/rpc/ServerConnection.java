@@ -145,8 +145,8 @@ final class ServerConnection extends FrameReader
   void onGreeting(ChannelHandlerContext ctx, int version, int role) {
     endGreeting();
     VersionRange offered = VersionRange.decode(version);
-    OptionalInt agreed = VersionRange.SUPPORTED.negotiate(offered);
-    if (agreed.isEmpty()) {
+    OptionalInt negotiated = VersionRange.SUPPORTED.negotiate(offered);
+    if (negotiated.isEmpty()) {
       refuse(
           ErrorCode.UNSUPPORTED_VERSION,
           server.describe()
@@ -175,7 +175,7 @@ final class ServerConnection extends FrameReader
       greeted = true;
       var _ =
           channel.writeAndFlush(
-              Greeting.accepting(ctx.alloc(), agreed.getAsInt(), server.role()),
+              Greeting.accepting(ctx.alloc(), negotiated.getAsInt(), server.role()),
               channel.voidPromise());
     }
   }
@@ -236,8 +236,8 @@ final class ServerConnection extends FrameReader
   }
 
   @Override
-  void onProtocolError(ChannelHandlerContext ctx, String what) {
-    LOG.warn("{} closed the connection from {}: {}", server.describe(), peer, what);
+  void onProtocolError(ChannelHandlerContext ctx, String problem) {
+    LOG.warn("{} closed the connection from {}: {}", server.describe(), peer, problem);
     var _ = channel.close();
   }
 
@@ -312,11 +312,11 @@ final class ServerConnection extends FrameReader
       return;
     }
     RpcOptions limits = server.options();
-    boolean room =
+    boolean hasCapacity =
         inFlight < limits.requestsPerConnection()
             && bytes < limits.bytesPerConnection()
             && (bytes == 0 || server.hasCapacity());
-    if (room && channel.isWritable()) {
+    if (hasCapacity && channel.isWritable()) {
       resume(ctx);
     } else {
       pause(ctx);

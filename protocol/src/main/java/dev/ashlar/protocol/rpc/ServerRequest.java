@@ -74,12 +74,12 @@ final class ServerRequest implements RpcRequest {
 
   @Override
   public void reply(Message reply) {
-    answer(reply, Unpooled.EMPTY_BUFFER, List.of(), ServerRequest::nothing);
+    answer(reply, Unpooled.EMPTY_BUFFER, List.of(), ServerRequest::ignoreOutcome);
   }
 
   @Override
   public void reply(Message reply, ByteBuf replyPayload) {
-    answer(reply, replyPayload, List.of(), ServerRequest::nothing);
+    answer(reply, replyPayload, List.of(), ServerRequest::ignoreOutcome);
   }
 
   @Override
@@ -143,7 +143,7 @@ final class ServerRequest implements RpcRequest {
     }
   }
 
-  private static void nothing(@Nullable Throwable failure) {}
+  private static void ignoreOutcome(@Nullable Throwable failure) {}
 
   /**
    * Falls back to an error reply if the message cannot be encoded, because the peer must get a

@@ -45,8 +45,8 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
   private final SslHandler ssl;
   private final Listener listener;
   private AuthenticatedPeers.@Nullable Watch watch;
-  private boolean open;
-  private boolean plain;
+  private boolean authenticated;
+  private boolean plaintextPeer;
 
   private TlsGate(AuthenticatedPeers peers, SslHandler ssl, Listener listener) {
     this.peers = peers;
@@ -75,11 +75,11 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
       ByteBuf in = (ByteBuf) message;
-      if (plain || !in.isReadable()) {
+      if (plaintextPeer || !in.isReadable()) {
         in.release();
       } else if (in.getByte(in.readerIndex()) == Frames.MAGIC >>> 24) {
         in.release();
-        plain = true;
+        plaintextPeer = true;
         ctx.pipeline().remove(ssl);
         listener.onPlaintext();
       } else {
@@ -96,7 +96,7 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
     }
     if (handshake.isSuccess()) {
       authenticate(ctx);
-    } else if (!plain && handshake.cause() instanceof SSLException) {
+    } else if (!plaintextPeer && handshake.cause() instanceof SSLException) {
       listener.onHandshakeFailure(handshake.cause());
     }
   }
@@ -105,7 +105,7 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
     try {
       PeerIdentity peer = peers.authenticate(ssl.engine().getSession());
       watch = peers.watch(peer, reason -> ctx.executor().execute(() -> reject(reason)));
-      open = true;
+      authenticated = true;
       listener.onAuthenticated(peer);
     } catch (AshlarException e) {
       reject(e.getMessage());
@@ -113,13 +113,13 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
   }
 
   private void reject(String reason) {
-    open = false;
+    authenticated = false;
     listener.onInvalidPeer(reason);
   }
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
-    if (open) {
+    if (authenticated) {
       ctx.fireChannelRead(message);
     } else {
       ((ByteBuf) message).release();
@@ -130,7 +130,7 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable failure) {
     Throwable cause = failure.getCause() instanceof SSLException wrapped ? wrapped : failure;
     // In TLS 1.3 a client's handshake succeeds before the server has checked its certificate.
-    if (open && TlsFailure.of(cause) == TlsFailure.REJECTED) {
+    if (authenticated && TlsFailure.of(cause) == TlsFailure.REJECTED) {
       listener.onHandshakeFailure(cause);
     } else {
       ctx.fireExceptionCaught(cause);

@@ -50,9 +50,9 @@ public record PeerIdentity(
 
   /** An identity without limits that is not yet tied to a certificate. */
   public static PeerIdentity of(String name, IdentityRole role) {
-    Instant never = Instant.ofEpochMilli(Long.MAX_VALUE);
+    Instant noExpiry = Instant.ofEpochMilli(Long.MAX_VALUE);
     return new PeerIdentity(
-        name, role, null, null, null, null, false, BigInteger.ZERO, Instant.EPOCH, never);
+        name, role, null, null, null, null, false, BigInteger.ZERO, Instant.EPOCH, noExpiry);
   }
 
   /** Throws IllegalArgumentException unless an identity can have this name. */
