@@ -25,7 +25,7 @@ final class Attacher {
   private final World world;
   private final String process;
   private final Duration ioTimeout;
-  private final GatewayEndpoint place;
+  private final GatewayEndpoint endpoint;
 
   /**
    * @param process describes this process to others while it writes a volume
@@ -35,8 +35,8 @@ final class Attacher {
     this(catalog, process, ioTimeout, GatewayEndpoint.NONE);
   }
 
-  private Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndpoint place) {
-    this.place = place;
+  private Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndpoint endpoint) {
+    this.endpoint = endpoint;
     this.catalog = catalog;
     this.process = process;
     this.ioTimeout = ioTimeout;
@@ -58,7 +58,7 @@ final class Attacher {
   }
 
   ClientRegistration register(long inode, boolean writable) throws AshlarException {
-    return new ClientRegistration(catalog, inode, writable, place, process);
+    return new ClientRegistration(catalog, inode, writable, endpoint, process);
   }
 
   /**
@@ -116,10 +116,10 @@ final class Attacher {
   Optional<LeasedLog> tryLease(VolumeName name, long inode) throws AshlarException {
     if (fs.leaseHolder(inode).isPresent()) {
       WriterToken holder = LeasedLog.storedToken(catalog, inode);
-      boolean yields =
-          place.isDeadPredecessor(holder)
+      boolean preemptible =
+          endpoint.isDeadPredecessor(holder)
               || (holder.isCleaner() && !process.equals(WriterToken.CLEANER));
-      if (!yields || !tryBreak(inode, holder)) {
+      if (!preemptible || !tryBreak(inode, holder)) {
         return Optional.empty();
       }
     }
@@ -178,7 +178,7 @@ final class Attacher {
 
   /** Takes the lease of a log that has not been published under {@code name} yet. */
   LeasedLog leaseNew(VolumeName name, long inode) throws AshlarException {
-    return LeasedLog.acquire(catalog, name, inode, process, place);
+    return LeasedLog.acquire(catalog, name, inode, process, endpoint);
   }
 
   /** The error for a volume that another process uses. */

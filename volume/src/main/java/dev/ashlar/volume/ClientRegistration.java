@@ -25,7 +25,7 @@ final class ClientRegistration implements AutoCloseable {
 
   private final Catalog catalog;
   private final long inode;
-  private final GatewayEndpoint place;
+  private final GatewayEndpoint endpoint;
   private final String token;
   private final long lockedByte;
   private final LockOwner owner;
@@ -37,12 +37,12 @@ final class ClientRegistration implements AutoCloseable {
   private boolean closed;
 
   ClientRegistration(
-      Catalog catalog, long inode, boolean writable, GatewayEndpoint place, String process)
+      Catalog catalog, long inode, boolean writable, GatewayEndpoint endpoint, String process)
       throws AshlarException {
     this.catalog = catalog;
     this.inode = inode;
-    this.place = place;
-    token = new WriterToken(catalog.newToken(), place.detail(), oneLine(process)).toString();
+    this.endpoint = endpoint;
+    token = new WriterToken(catalog.newToken(), endpoint.detail(), oneLine(process)).toString();
     Credentials credentials = catalog.fs.credentials();
     long range =
         credentials != null && credentials.identity().readOnly()
@@ -82,7 +82,7 @@ final class ClientRegistration implements AutoCloseable {
       if (!posix.locks().holds(owner)) {
         published = "";
         if (named) {
-          new ClientRegistry(catalog).removeDead(inode, place);
+          new ClientRegistry(catalog).removeDead(inode, endpoint);
         }
         var _ = posix.locks().tryLock(owner, lockedByte, lockedByte + 1, false);
       }

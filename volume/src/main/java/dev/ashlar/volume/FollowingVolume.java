@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 final class FollowingVolume {
-  /** A pin keeps garbage from being freed, so an idle reader gives it up. */
+  /** A pin keeps garbage from being freed, so an idle reader releases it. */
   private static final long IDLE_NS = 5_000_000_000L;
 
   private final Catalog catalog;

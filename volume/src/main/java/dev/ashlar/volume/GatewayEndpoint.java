@@ -29,7 +29,9 @@ record GatewayEndpoint(String socket) {
   private static final Pattern FORMAT = Pattern.compile("([^/]+)/(\\d{1,18})/(.*)");
   private static final long PID = ProcessHandle.current().pid();
 
-  /** Tells this process from a predecessor with the same pid, as in a restarted container. */
+  /**
+   * Distinguishes this process from a predecessor with the same pid, as in a restarted container.
+   */
   private static final String INSTANCE = UUID.randomUUID().toString();
 
   /** The endpoint of an address that this process has bound. */

@@ -55,7 +55,10 @@ final class KnownLosses {
     }
   }
 
-  /** Notes that a read has failed with DATA_LOST, which may also have told the masters more. */
+  /**
+   * Notes that a read has failed with DATA_LOST, which may also have reported further losses to the
+   * masters.
+   */
   void noteFailure(long from, long to) throws AshlarException {
     lock.lock();
     try {

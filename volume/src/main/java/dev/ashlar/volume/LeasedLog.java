@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * A log file under a write lease.
  *
  * <p>Every writer stores a random token on the file. If the lease expires during a pause or a
- * partition and the token is still there, nobody else has attached: the lease is taken again and
- * the failed call reports RETRY. Otherwise this writer is fenced for good.
+ * partition and the token is still there, no other writer has attached: the lease is taken again
+ * and the failed call reports RETRY. Otherwise this writer is fenced permanently.
  *
  * <p>A lease can also be broken before it expires. {@link #checkLease} therefore trusts the token
  * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it.

@@ -33,7 +33,7 @@ final class SharedVolume implements BlockDevice {
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
 
-  /** Held while the lease is taken or given back. Taken before this object's monitor. */
+  /** Held while the lease is acquired or released. Taken before this object's monitor. */
   private final ReentrantLock transition = new ReentrantLock();
 
   private volatile @Nullable AttachedVolume writer;
@@ -280,7 +280,7 @@ final class SharedVolume implements BlockDevice {
   }
 
   /**
-   * Gives the lease back after the last client that wrote.
+   * Releases the lease after the last client that wrote.
    *
    * @throws AshlarException if completed changes were dropped
    */

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 final class VolumeCensus {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeCensus.class);
 
-  /** Looking at an attached volume ends its journal, and an unreadable one takes seconds. */
+  /** Reading an attached volume ends its journal, and an unreadable one takes seconds. */
   private static final long REREAD_NS = Duration.ofSeconds(30).toNanos();
 
   private static final Duration MAX_UPDATE = Duration.ofSeconds(3);
@@ -59,7 +59,7 @@ final class VolumeCensus {
       nextReadNs = now;
     }
 
-    /** Whether the figures are up to date and nobody held the lease when they were read. */
+    /** Whether the figures are up to date and the lease was free when they were read. */
     boolean isSettled() {
       return unleased && readBytes == file.size();
     }

@@ -13,7 +13,7 @@ public interface VolumeConnection extends AutoCloseable {
   /** Must precede every change. Takes the lease, or fails with LEASE_LOST. */
   void beforeChange() throws AshlarException;
 
-  /** Completes when the device has failed for good, and the client should connect again. */
+  /** Completes when the device has failed permanently, and the client should connect again. */
   CompletableFuture<?> revoked();
 
   /** Call once, after all I/O has ended. */

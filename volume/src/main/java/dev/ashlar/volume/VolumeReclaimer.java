@@ -121,8 +121,8 @@ public final class VolumeReclaimer {
       return true;
     } catch (AshlarException e) {
       LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
-      boolean lasting = e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.TOO_LARGE;
-      dueNs.put(inode, world.nanoTime() + (lasting ? ABANDONED_NS : RETRY_NS));
+      boolean permanent = e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.TOO_LARGE;
+      dueNs.put(inode, world.nanoTime() + (permanent ? ABANDONED_NS : RETRY_NS));
       return false;
     }
   }

@@ -306,7 +306,7 @@ public final class Volumes {
   }
 
   /**
-   * Atomically replaces a detached volume by what is left of it. Lost blocks become zeros.
+   * Atomically replaces a detached volume by its surviving data. Lost blocks become zeros.
    *
    * @param keepLaterWrites also keep writes that followed lost ones, at the cost of consistency
    * @param progress receives the bytes read, which are all of the log

@@ -61,7 +61,7 @@ final class ExternalProgram implements AutoCloseable {
 
   /** The output as a stream that fails at its end unless the program has succeeded. */
   InputStream checkedOutput(String source) {
-    InputStream verdict =
+    InputStream exitCheck =
         new InputStream() {
           @Override
           public int read() throws IOException {
@@ -74,12 +74,10 @@ final class ExternalProgram implements AutoCloseable {
             return read();
           }
         };
-    return new SequenceInputStream(process.getInputStream(), verdict);
+    return new SequenceInputStream(process.getInputStream(), exitCheck);
   }
 
-  /**
-   * Waits for the program, which takes as long as its input is large, and returns its exit code.
-   */
+  /** Returns the exit code. Waits without a timeout, because the input may have any size. */
   int awaitExit() throws IOException {
     return await(process.onExit()).exitValue();
   }

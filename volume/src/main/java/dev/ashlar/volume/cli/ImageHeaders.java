@@ -33,19 +33,20 @@ final class ImageHeaders {
 
   /** Describes the other files that an image needs, if there are any. */
   static Optional<String> dependency(ImageFormat format, FileChannel image) throws IOException {
-    ByteBuffer big = read(image, 0, SECTOR_BYTES);
-    ByteBuffer little = big.duplicate().order(ByteOrder.LITTLE_ENDIAN);
+    ByteBuffer bigEndian = read(image, 0, SECTOR_BYTES);
+    ByteBuffer littleEndian = bigEndian.duplicate().order(ByteOrder.LITTLE_ENDIAN);
     return switch (format) {
       case QCOW, QCOW2 ->
-          when(big.getLong(8) != 0, BACKING_FILE)
+          dependencyIf(bigEndian.getLong(8) != 0, BACKING_FILE)
               .or(() ->
-                  when(
-                      big.getInt(4) >= 3 && (big.getLong(72) & QCOW2_EXTERNAL_DATA) != 0,
+                  dependencyIf(
+                      bigEndian.getInt(4) >= 3
+                          && (bigEndian.getLong(72) & QCOW2_EXTERNAL_DATA) != 0,
                       "an external data file"));
-      case QED -> when((little.getLong(16) & QED_BACKING_FILE) != 0, BACKING_FILE);
-      case VPC -> when(big.getInt(60) == VPC_DIFFERENCING, BACKING_FILE);
-      case VDI -> when(little.getInt(76) > VDI_FIXED, BACKING_FILE);
-      case VMDK -> vmdkDependency(image, little);
+      case QED -> dependencyIf((littleEndian.getLong(16) & QED_BACKING_FILE) != 0, BACKING_FILE);
+      case VPC -> dependencyIf(bigEndian.getInt(60) == VPC_DIFFERENCING, BACKING_FILE);
+      case VDI -> dependencyIf(littleEndian.getInt(76) > VDI_FIXED, BACKING_FILE);
+      case VMDK -> vmdkDependency(image, littleEndian);
       default -> Optional.empty(); // qemu refuses a differencing vhdx without opening its parent
     };
   }
@@ -68,11 +69,11 @@ final class ImageHeaders {
     List<String> extents =
         VMDK_EXTENT.matcher(descriptor).results().map(extent -> extent.group(1)).toList();
     String hints = descriptor + text(read(image, SECTOR_BYTES, VMDK_PARENT_BYTES));
-    return when(hints.contains("parentFileNameHint"), BACKING_FILE)
-        .or(() -> when(!extents.equals(List.of("SPARSE")), EXTENTS));
+    return dependencyIf(hints.contains("parentFileNameHint"), BACKING_FILE)
+        .or(() -> dependencyIf(!extents.equals(List.of("SPARSE")), EXTENTS));
   }
 
-  private static Optional<String> when(boolean condition, String dependency) {
+  private static Optional<String> dependencyIf(boolean condition, String dependency) {
     return condition ? Optional.of(dependency) : Optional.empty();
   }
 

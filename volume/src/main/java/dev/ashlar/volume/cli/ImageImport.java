@@ -47,7 +47,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
   private static final int MAX_COMPRESSION_LAYERS = 3;
   private static final String RAW_HINT = "To import its bytes as they are, add --format raw";
 
-  /** Large images do not fit into /tmp where that is in memory. */
+  /** Not /tmp, which is often held in memory and too small for large images. */
   private static final String DEFAULT_SCRATCH = "/var/tmp";
 
   private static void run(VolumeCall call) throws UsageException, IOException {
@@ -160,7 +160,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
         format.toString(), format, format + " -dc < IMAGE | ashlar volume import - NAME");
     try (ExternalProgram program =
         ExternalProgram.start(List.of(format.toString(), "-dc"), content)) {
-      // A failure surfaces at the end of the stream, before anything takes it for a whole image.
+      // A failure surfaces at the end of the stream, before the image counts as complete.
       return fromStream(program.checkedOutput(source), null, layers + 1, device);
     }
   }
@@ -178,7 +178,7 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
     }
   }
 
-  /** qemu-img needs to seek. */
+  /** Copies a stream to a temporary file, because qemu-img needs to seek. */
   private ScratchFile spool(InputStream content) throws IOException {
     ScratchFile copy = null;
     try {

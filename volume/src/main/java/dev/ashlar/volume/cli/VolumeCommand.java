@@ -71,10 +71,10 @@ public final class VolumeCommand implements CliCommand {
   }
 
   /**
-   * @param more actions that need other modules
+   * @param extraActions actions that need other modules
    */
-  public VolumeCommand(List<VolumeAction> more) {
-    actions = Stream.concat(ACTIONS.stream(), more.stream()).toList();
+  public VolumeCommand(List<VolumeAction> extraActions) {
+    actions = Stream.concat(ACTIONS.stream(), extraActions.stream()).toList();
   }
 
   private static void detach(VolumeCall call) throws UsageException, IOException {

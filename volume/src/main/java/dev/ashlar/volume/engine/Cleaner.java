@@ -22,16 +22,19 @@ import org.slf4j.LoggerFactory;
  * Reclaims the space of overwritten and trimmed blocks. It copies the live blocks of the emptiest
  * segment to the end of the log, and then a checkpoint punches the segment out.
  *
- * <p>The {@link CleaningPolicy} says when. Above its limit, writers clean too and may write a third
- * of what is freed, so they are slowed but never refused.
+ * <p>The {@link CleaningPolicy} decides when to clean. Above its limit, writers clean too and may
+ * write a third of the space that they free, so they are slowed but never refused.
  */
 final class Cleaner {
   private static final Logger LOG = LoggerFactory.getLogger(Cleaner.class);
 
-  /** More than two, because a flushed write of one block also appends a footer. */
+  /**
+   * Blocks freed per block of write credit. More than two, because a flushed write of one block
+   * also appends a footer.
+   */
   private static final int FREED_PER_CREDIT = 3;
 
-  /** Bounds a write's wait where cleaning gains next to nothing. */
+  /** Bounds a write's wait when cleaning frees almost nothing. */
   private static final int MAX_STEPS_PER_WRITE = 256;
 
   private final VolumeState state;
@@ -114,7 +117,7 @@ final class Cleaner {
     }
   }
 
-  /** Whether cleaning, or the deletions that it has caused, will soon free a fair amount. */
+  /** Whether cleaning, or the deletions that it has caused, will soon free over two segments. */
   boolean expectsSpace() throws AshlarException {
     return policy().expectsSpace();
   }
@@ -134,7 +137,7 @@ final class Cleaner {
       return true;
     }
     if (policy.shouldCopy(idle)) {
-      begin(policy.victim());
+      startVictim(policy.victim());
       return true;
     }
     if (idle) {
@@ -143,7 +146,7 @@ final class Cleaner {
     return false;
   }
 
-  private void begin(long victim) throws AshlarException {
+  private void startVictim(long victim) throws AshlarException {
     long end =
         state.locked(() -> {
           if (state.segments.segmentOf(state.tail.end() - 1) == victim) {
@@ -159,7 +162,7 @@ final class Cleaner {
     victimEnd = end;
   }
 
-  /** Reads the end of the victim, at least one whole batch, and copies what is live in it. */
+  /** Reads the end of the victim, at least one whole batch, and copies its live blocks. */
   private void copyWindow() throws AshlarException {
     long start = Math.max(victimStart, victimEnd - LogTail.MAX_BATCH_BLOCKS - 1);
     int bytes = (int) (victimEnd - start) * BLOCK_BYTES;
@@ -178,8 +181,9 @@ final class Cleaner {
         }
         int copied = copyBatch(footer, start);
         // Obsolete pages earn no credit, because cleaning itself keeps producing them.
-        boolean pages = footer.entries().stream().anyMatch(e -> e.kind() == LogEntry.Kind.MAP_PAGE);
-        freed += pages ? 0 : victimEnd - footer.start() - copied;
+        boolean hasMapPages =
+            footer.entries().stream().anyMatch(e -> e.kind() == LogEntry.Kind.MAP_PAGE);
+        freed += hasMapPages ? 0 : victimEnd - footer.start() - copied;
         long earned = freed / FREED_PER_CREDIT;
         freed %= FREED_PER_CREDIT;
         credit.updateAndGet(now -> now > state.config.batchBlocks() ? now : now + earned);

@@ -10,18 +10,18 @@ import java.util.Set;
  */
 final class CleaningPolicy {
   /** Cleaning starts at this much garbage per live block, or at twice the free share. */
-  private static final double TARGET = 0.28;
+  private static final double TARGET_GARBAGE_RATIO = 0.28;
 
-  private static final double DETACHED_TARGET = 0.10;
+  private static final double DETACHED_GARBAGE_RATIO = 0.10;
 
   /** Writers clean too at this much garbage per live block, or at four times the free share. */
-  private static final double LIMIT = 0.40;
+  private static final double MAX_GARBAGE_RATIO = 0.40;
 
   /** Under load, a checkpoint should free this many times its own size. */
   private static final int CHECKPOINT_PAYOFF = 8;
 
   private final boolean detached;
-  private final int fill;
+  private final int segmentFill;
   private final long free;
   private final double freeShare;
   private final long available;
@@ -32,7 +32,7 @@ final class CleaningPolicy {
   /** Call with the volume's lock held. */
   CleaningPolicy(VolumeState state, boolean full, long sharedEnd, Set<Long> unreadable) {
     detached = state.detached;
-    fill = state.segmentFill;
+    segmentFill = state.segmentFill;
     available = state.space.available(full);
     free = full ? 0 : state.space.free();
     freeShare = full ? 0 : state.space.freeShare();
@@ -43,27 +43,33 @@ final class CleaningPolicy {
   }
 
   boolean isShortOfSpace() {
-    return 2 * freeShare < TARGET;
+    return 2 * freeShare < TARGET_GARBAGE_RATIO;
   }
 
   long victim() {
     return usage.victim();
   }
 
-  /** How much more garbage there may be before writers must clean. */
+  /** The additional garbage, in blocks, that is allowed before writers must clean. */
   long headroom() {
-    long least = Math.clamp(free / 4, fill / 2, 3L * fill);
-    long limit = Math.max((long) (usage.live() * Math.min(LIMIT, 4 * freeShare)), least);
+    long minGarbage = Math.clamp(free / 4, segmentFill / 2, 3L * segmentFill);
+    long limit =
+        Math.max((long) (usage.live() * Math.min(MAX_GARBAGE_RATIO, 4 * freeShare)), minGarbage);
     return limit - usage.garbage() - usage.reclaimable();
   }
 
   boolean shouldCopy(boolean idle) {
-    long least = idle ? Math.max(16, fill / 32) : Math.clamp(free / 8, fill / 4, 2L * fill);
-    return usage.victim() >= 0 && usage.garbage() > Math.max(least, target());
+    long minGarbage =
+        idle
+            ? Math.max(16, segmentFill / 32)
+            : Math.clamp(free / 8, segmentFill / 4, 2L * segmentFill);
+    return usage.victim() >= 0 && usage.garbage() > Math.max(minGarbage, target());
   }
 
   private long target() {
-    return (long) (usage.live() * Math.min(detached ? DETACHED_TARGET : TARGET, 2 * freeShare));
+    return (long)
+        (usage.live()
+            * Math.min(detached ? DETACHED_GARBAGE_RATIO : TARGET_GARBAGE_RATIO, 2 * freeShare));
   }
 
   /** The garbage that cleaning would remove before it reaches its target. */
@@ -72,12 +78,12 @@ final class CleaningPolicy {
   }
 
   boolean shouldCheckpoint(boolean idle) {
-    long worthwhile = Math.min(checkpointBlocks * CHECKPOINT_PAYOFF, available / 8);
-    return usage.reclaimable() > (idle && !shouldCopy(true) ? 0 : worthwhile);
+    long minGain = Math.min(checkpointBlocks * CHECKPOINT_PAYOFF, available / 8);
+    return usage.reclaimable() > (idle && !shouldCopy(true) ? 0 : minGain);
   }
 
   boolean expectsSpace() {
     long copyable = usage.victim() >= 0 || pendingRelease > 0 ? usage.cleanable() : 0;
-    return copyable + usage.reclaimable() + pendingRelease > 2L * fill;
+    return copyable + usage.reclaimable() + pendingRelease > 2L * segmentFill;
   }
 }

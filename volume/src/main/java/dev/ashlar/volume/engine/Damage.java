@@ -20,7 +20,7 @@ public record Damage(long droppedBytes, boolean hasLaterWrites, List<Range> unce
     return uncertain.isEmpty();
   }
 
-  /** Sentences for the owner of the volume. */
+  /** Describes the damage for the owner of the volume. */
   public String describe() {
     return describe(true);
   }

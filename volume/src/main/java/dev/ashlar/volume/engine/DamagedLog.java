@@ -12,8 +12,8 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A log of which parts are lost. An earlier state of a volume can refer to segments that a lost
- * checkpoint has punched out, so this class reports holes as lost instead of reading zeros.
+ * A partly lost log. An earlier state of a volume can refer to segments that a lost checkpoint has
+ * punched out, so this class reports holes as lost instead of reading zeros.
  */
 public final class DamagedLog implements LogSource {
   private final LogSource log;
@@ -63,7 +63,7 @@ public final class DamagedLog implements LogSource {
       try {
         return new Step(Footer.read(log, at), lost, hasHole(at, expected));
       } catch (AshlarException e) {
-        // After a loss the search passes through payload, which is no valid footer.
+        // After a loss the search passes through payload, which does not decode as a footer.
         boolean payload =
             lost && (e.code() == ErrorCode.CORRUPT || e.code() == ErrorCode.UNSUPPORTED_VERSION);
         if (e.code() != ErrorCode.DATA_LOST && !payload) {
@@ -83,7 +83,7 @@ public final class DamagedLog implements LogSource {
     return stored.within(from, to).stream().mapToLong(Range::length).sum();
   }
 
-  /** The last position of a segment that is no hole, or -1 if the segment was punched out. */
+  /** The last stored position of a segment, or -1 if the segment was punched out. */
   long lastStored(long segment) {
     long last = stored.lastBefore(segment + newest.segmentBlocks());
     return last < segment ? -1 : last;

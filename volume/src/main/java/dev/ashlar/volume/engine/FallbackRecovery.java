@@ -35,7 +35,7 @@ final class FallbackRecovery {
    */
   record Result(VolumeState state, Damage damage, boolean isDamaged) {}
 
-  /** A readable footer, and what is missing between its predecessor and it. */
+  /** A readable footer, and the step back to the previous readable one. */
   private record Link(Footer footer, DamagedLog.Step back) {}
 
   /** Blocks that were written to a position, or trimmed. */
@@ -74,13 +74,14 @@ final class FallbackRecovery {
     List<Link> manifest = restoreNewestCheckpoint();
     List<Footer> footers = chain.stream().map(Link::footer).toList();
     int intact = (int) chain.stream().takeWhile(link -> !link.back.skippedLost()).count();
-    int kept = footers.size();
+    int replayCount = footers.size();
     if (!keepLaterWrites && !manifest.isEmpty()) {
       Footer beforeLoss = intact == 0 ? manifest.getLast().footer : footers.get(intact - 1);
-      kept = punchedSince(beforeLoss) ? kept : intact; // else that state has lost blocks too
+      replayCount =
+          punchedSince(beforeLoss) ? replayCount : intact; // else that state has lost blocks too
     }
-    List<Footer> replayed = footers.subList(0, kept);
-    Footer last = kept == 0 ? manifest.getLast().footer : replayed.getLast();
+    List<Footer> replayed = footers.subList(0, replayCount);
+    Footer last = replayCount == 0 ? manifest.getLast().footer : replayed.getLast();
     state.change(() -> {
       addStoredSegments();
       if (!manifest.isEmpty()) {
@@ -92,12 +93,14 @@ final class FallbackRecovery {
       state.tail.resumeAfter(withFinalSize(last), replayed.size());
     });
 
-    boolean holesMatter = punchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
-    boolean skippedHole = chain.stream().limit(kept).anyMatch(link -> link.back.skippedHole());
+    boolean holesMayHideChanges =
+        punchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
+    boolean skippedHole =
+        chain.stream().limit(replayCount).anyMatch(link -> link.back.skippedHole());
     RangeSet uncertain = new RangeSet();
-    if (kept > intact || (skippedHole && holesMatter)) {
+    if (replayCount > intact || (skippedHole && holesMayHideChanges)) {
       uncertain = RangeSet.of(0, Long.MAX_VALUE);
-    } else if (historyLost || (historyPunched && holesMatter)) {
+    } else if (historyLost || (historyPunched && holesMayHideChanges)) {
       uncertain = rebuilt;
     }
     long size = state.tail.volumeBytes();
@@ -105,7 +108,7 @@ final class FallbackRecovery {
         state,
         new Damage(
             log.storedBlocks(last.position() + 1, Long.MAX_VALUE) * BLOCK_BYTES,
-            footers.stream().skip(kept).anyMatch(footer -> !changes(footer).isEmpty()),
+            footers.stream().skip(replayCount).anyMatch(footer -> !changes(footer).isEmpty()),
             uncertain.within(0, Math.ceilDiv(size, BLOCK_BYTES)).stream()
                 .map(r -> new Range(r.start() * BLOCK_BYTES, Math.min(size, r.end() * BLOCK_BYTES)))
                 .toList()),
@@ -125,14 +128,14 @@ final class FallbackRecovery {
       return last;
     }
     long newest = log.newest().volumeBytes();
-    boolean known =
+    boolean sizeKnown =
         newest < Volume.MAX_BYTES || log.newest().position() + 1 == log.size() / BLOCK_BYTES;
     return new Footer(
         last.segmentBlocks(),
         last.position(),
         last.previous(),
         last.checkpoint(),
-        known ? newest : Math.max(1, state.map.end()) * BLOCK_BYTES,
+        sizeKnown ? newest : Math.max(1, state.map.end()) * BLOCK_BYTES,
         last.mappedBlocks(),
         last.logBlocks(),
         last.entries());
@@ -142,7 +145,10 @@ final class FallbackRecovery {
     return log.storedBlocks(0, footer.position() + 1) < footer.logBlocks();
   }
 
-  /** Returns the batches of its manifest, or none if no checkpoint is left. */
+  /**
+   * Restores the newest readable checkpoint. Returns the batches of its manifest, or none if no
+   * checkpoint is left.
+   */
   private List<Link> restoreNewestCheckpoint() throws AshlarException {
     Set<Long> checkpoints = new HashSet<>();
     for (Footer footer = log.newest(); footer != null; footer = chain.getFirst().back.footer()) {

@@ -10,11 +10,11 @@ import dev.ashlar.volume.map.Extent;
 /**
  * Decides which writes may use the reserve while the cluster is full.
  *
- * <p>Overwrites may, because the {@link Cleaner} takes back what they cost. New data has a small
- * allowance, since a file system must write to its journal before it can delete a file. Large
- * writes get only half of it, so that a writer that fills the volume leaves room for the journal.
- * The allowance is renewed once refused writes have stopped coming. Nothing is admitted into the
- * last part of the reserve, which trims and cleaning need.
+ * <p>Overwrites may, because the {@link Cleaner} reclaims the blocks that they replace. New data
+ * has a small allowance, since a file system must write to its journal before it can delete a file.
+ * Large writes get only half of it, so that a writer that fills the volume leaves room for the
+ * journal. The allowance is renewed once refused writes have stopped coming. Nothing is admitted
+ * into the last part of the reserve, which trims and cleaning need.
  */
 final class FullClusterAdmission {
   private static final int SMALL_WRITE_BLOCKS = 32;

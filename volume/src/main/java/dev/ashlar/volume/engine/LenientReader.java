@@ -9,7 +9,9 @@ import dev.ashlar.volume.log.RangeSet.Range;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/** A read-only view of a device in which lost blocks read as zeros and are noted. Thread-safe. */
+/**
+ * A read-only view of a device in which lost blocks read as zeros and are recorded. Thread-safe.
+ */
 public final class LenientReader implements BlockDevice {
   private final BlockDevice device;
   private final RangeSet lost = new RangeSet();

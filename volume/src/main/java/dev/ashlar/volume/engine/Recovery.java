@@ -27,7 +27,8 @@ final class Recovery {
   }
 
   /**
-   * The pages that a replay changes cannot be evicted, and their writer may have had more memory.
+   * Fails with TOO_LARGE if the map outgrows {@code maxMapBytes}. The pages that a replay changes
+   * cannot be evicted, and their writer may have had more memory.
    */
   static VolumeState recover(LogSource source, VolumeConfig config, long maxMapBytes)
       throws AshlarException {

@@ -68,7 +68,7 @@ public final class Salvage {
   }
 
   /**
-   * Makes a log whole: copies the readable data out of every segment with a loss, unmaps the lost
+   * Repairs a log: copies the readable data out of every segment with a loss, unmaps the lost
    * blocks and punches those segments out. This takes several commits, so use it on a copy.
    *
    * @param log reads the content that {@code file} has at first
@@ -79,7 +79,7 @@ public final class Salvage {
       LogSource log, LogFile file, RangeSet suspect, VolumeConfig config, boolean keepLaterWrites)
       throws AshlarException {
     long end = log.size();
-    DamagedLog damaged = new DamagedLog(new Continued(log, file));
+    DamagedLog damaged = new DamagedLog(new ContinuedLog(log, file));
     FallbackRecovery.Result result = FallbackRecovery.recover(damaged, config, keepLaterWrites);
     VolumeState state = result.state();
     long segmentBytes = (long) state.segments.segmentBlocks() * BLOCK_BYTES;
@@ -137,8 +137,8 @@ public final class Salvage {
     return new Report(result.isDamaged() ? result.damage() : null, lost.ranges());
   }
 
-  /** The original log, followed by what has been appended to its copy. */
-  private record Continued(LogSource original, LogSource copy) implements LogSource {
+  /** The original log, followed by the data appended to its copy. */
+  private record ContinuedLog(LogSource original, LogSource copy) implements LogSource {
     @Override
     public long size() {
       return copy.size();

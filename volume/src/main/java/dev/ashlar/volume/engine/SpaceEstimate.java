@@ -9,15 +9,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster's free space in blocks. Measurements lag behind by a heartbeat, and deletions take
- * longer still, so they are corrected by what this volume has written and punched lately. Guarded
- * by the volume's lock.
+ * longer still, so they are corrected by the blocks that this volume has recently written and
+ * punched. Guarded by the volume's lock.
  */
 final class SpaceEstimate {
-  /** Measurements come about once a second. This many pass until a write shows in them. */
-  private static final int WRITE_LAG = 2;
+  /** The number of measurements, about one a second, before they include a write. */
+  private static final int WRITE_LAG_SAMPLES = 2;
 
-  /** This many pass at most until a punched segment is free space. */
-  private static final int DELETION_LAG = 20;
+  /** The maximum number of measurements before a punched segment counts as free space. */
+  private static final int DELETION_LAG_SAMPLES = 20;
 
   private record Totals(long stored, long punched) {}
 
@@ -36,25 +36,25 @@ final class SpaceEstimate {
 
   void update(FreeSpace space) {
     measured = space;
-    history.addFirst(now());
-    if (history.size() > DELETION_LAG) {
+    history.addFirst(currentTotals());
+    if (history.size() > DELETION_LAG_SAMPLES) {
       history.removeLast();
     }
   }
 
-  private Totals now() {
+  private Totals currentTotals() {
     return new Totals(segments.totalWritten(), segments.totalRemoved());
   }
 
-  private Totals beforeLag() {
-    return history.get(Math.min(WRITE_LAG, history.size()) - 1);
+  private Totals measuredTotals() {
+    return history.get(Math.min(WRITE_LAG_SAMPLES, history.size()) - 1);
   }
 
   /** The space for ordinary writes, once this volume's deletions have been carried out. */
   long free() {
     return measured == null
         ? Integer.MAX_VALUE
-        : measured.freeBytes() / BLOCK_BYTES + now().punched - beforeLag().punched;
+        : measured.freeBytes() / BLOCK_BYTES + currentTotals().punched - measuredTotals().punched;
   }
 
   /** {@link #free} as a share of the capacity. */
@@ -64,29 +64,30 @@ final class SpaceEstimate {
         : (double) free() * BLOCK_BYTES / Math.max(1, measured.capacityBytes());
   }
 
-  /** What can safely be appended now, including the reserve. */
+  /** The blocks that can safely be appended now, including the reserve. */
   long available(boolean full) {
     if (measured == null) {
       return full ? nominalReserve : Integer.MAX_VALUE;
     }
-    Totals before = beforeLag();
-    long appended = now().stored + now().punched - before.stored - before.punched;
+    Totals before = measuredTotals();
+    long appended =
+        currentTotals().stored + currentTotals().punched - before.stored - before.punched;
     long left = measured.freeWithReserveBytes() / BLOCK_BYTES;
     return Math.max(0, full ? left - appended : left);
   }
 
-  /** What remains, including the reserve, once this volume's deletions have been carried out. */
+  /** The free blocks, including the reserve, once this volume's deletions have been carried out. */
   long remaining() {
     if (measured == null) {
       return nominalReserve;
     }
-    long grown = Math.max(0, now().stored - beforeLag().stored);
+    long grown = Math.max(0, currentTotals().stored - measuredTotals().stored);
     return Math.max(0, measured.freeWithReserveBytes() / BLOCK_BYTES - grown);
   }
 
-  /** By how much the log has shrunk so recently that the cluster may not have noticed. */
+  /** The blocks by which the log has shrunk too recently for the measurements to show it. */
   long pendingRelease() {
-    long most = history.stream().mapToLong(Totals::stored).max().orElse(0);
-    return Math.max(0, most - segments.totalWritten());
+    long peak = history.stream().mapToLong(Totals::stored).max().orElse(0);
+    return Math.max(0, peak - segments.totalWritten());
   }
 }

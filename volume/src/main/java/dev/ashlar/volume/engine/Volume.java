@@ -35,7 +35,7 @@ public final class Volume implements BlockDevice {
   private volatile VolumeState state;
 
   private volatile @Nullable Damage damage;
-  private final ReentrantLock rebuilding = new ReentrantLock();
+  private final ReentrantLock rebuildLock = new ReentrantLock();
   private boolean rebuildsLostPages;
   private final @Nullable WritePath writePath;
 
@@ -124,27 +124,27 @@ public final class Volume implements BlockDevice {
     T run(VolumeState state) throws AshlarException;
   }
 
-  /** Runs a query of a range, once more if that takes rebuilding the map. */
+  /** Runs a query on a range. If it hits a lost map page, rebuilds the map and retries once. */
   private <T> T query(long offset, long length, Query<T> query) throws AshlarException {
     checkRange(offset, length);
-    VolumeState used = state;
+    VolumeState queried = state;
     try {
-      return query.run(used);
+      return query.run(queried);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.DATA_LOST || !rebuildsLostPages || !used.map.hasMetLostPage()) {
+      if (e.code() != ErrorCode.DATA_LOST || !rebuildsLostPages || !queried.map.hasMetLostPage()) {
         throw e;
       }
     }
-    rebuilding.lock();
+    rebuildLock.lock();
     try {
-      if (state == used) {
-        var result = FallbackRecovery.recover(new DamagedLog(used.source), used.config, true);
+      if (state == queried) {
+        var result = FallbackRecovery.recover(new DamagedLog(queried.source), queried.config, true);
         damage = result.damage();
         state = result.state();
         LOG.warn("Part of the block map of a volume is lost. {}", result.damage().describe());
       }
     } finally {
-      rebuilding.unlock();
+      rebuildLock.unlock();
     }
     return query.run(state);
   }
@@ -207,7 +207,7 @@ public final class Volume implements BlockDevice {
     }
   }
 
-  /** How much of a write is admitted at once. */
+  /** The length of the next piece of a write. Each piece is admitted separately. */
   public static int pieceLength(long offset, int remaining) {
     return Math.min(remaining, WRITE_PIECE_BYTES - (int) (offset % BLOCK_BYTES));
   }
@@ -338,12 +338,17 @@ public final class Volume implements BlockDevice {
     flush();
   }
 
-  /** Declares that snapshots share the log up to a byte offset, so that cleaning spares it. */
+  /**
+   * Declares that snapshots share the log up to a byte offset, so that cleaning skips that part.
+   */
   public void setSharedLogBytes(long offset) throws AshlarException {
     writable().cleaner.setSharedEnd(offset / BLOCK_BYTES);
   }
 
-  /** Passes on a measurement, about once a second, so that cleaning follows the free space. */
+  /**
+   * Records a free-space measurement. Call about once a second, so that cleaning follows the free
+   * space.
+   */
   public void setFreeSpace(FreeSpace space) throws AshlarException {
     state.change(() -> state.space.update(space));
     if (writePath != null) {
@@ -390,7 +395,7 @@ public final class Volume implements BlockDevice {
     return writable().cleaner.step(idle);
   }
 
-  /** Gives back memory that an idle volume does not need. */
+  /** Releases memory that an idle volume does not need. */
   public void releaseMemory() throws AshlarException {
     state.change(() -> {
       state.tail.releaseSpareBuffers();

@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
  *
  * @param segmentBlocks the unit of cleaning in a new log; an existing log records its own
  * @param batchBlocks the largest payload of a batch
- * @param pageRows the most rows of a map page
+ * @param pageRows the maximum number of rows in a map page
  * @param replayBatches batches after which a checkpoint is due, which bounds the time to attach
  * @param memoryBytes for buffered writes and cached map pages; may change while the volume is open
  * @param reserveBytes how much can still be appended once the cluster is full; buffered writes and

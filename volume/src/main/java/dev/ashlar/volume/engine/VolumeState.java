@@ -17,7 +17,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * The map, the segment table and the tail of the log, which change together under one lock. The
  * lock is never held during I/O.
  *
- * <p>Readers do not hold segments. They check afterwards that the segment is still in the table,
+ * <p>Readers do not pin segments. They check afterwards that the segment is still in the table,
  * from which it is removed before it is punched, and look the block up again if it is not.
  */
 final class VolumeState {
@@ -34,7 +34,10 @@ final class VolumeState {
   /** Whether no client uses the volume, so that cleaning competes with nothing. */
   volatile boolean detached;
 
-  /** The blocks at which a segment ends. Less in a small cluster: a copy must fit the reserve. */
+  /**
+   * The number of blocks after which a segment is closed. Lower in a small cluster, because the
+   * copy of a segment must fit in the reserve.
+   */
   final int segmentFill;
 
   VolumeState(LogSource source, VolumeConfig config, int segmentBlocks) {

@@ -24,7 +24,7 @@ public final class WriteThrough implements BlockDevice {
   private final Queue<Range> changing = new ConcurrentLinkedQueue<>();
 
   /** One element per caller of {@link #inOrder}, oldest first. Guarded by itself. */
-  private final List<Turn> applying = new ArrayList<>();
+  private final List<PendingPart> applying = new ArrayList<>();
 
   private record Range(long start, long end) {
     boolean overlaps(long offset, long length) {
@@ -32,7 +32,7 @@ public final class WriteThrough implements BlockDevice {
     }
   }
 
-  private record Turn(Range range, CompletableFuture<Boolean> ended) {}
+  private record PendingPart(Range range, CompletableFuture<Boolean> ended) {}
 
   /** Writes and trims that are made durable together. */
   @FunctionalInterface
@@ -65,22 +65,23 @@ public final class WriteThrough implements BlockDevice {
    */
   public <E extends Exception> void inOrder(long offset, long length, Change<E> part)
       throws AshlarException, E {
-    Turn turn = new Turn(new Range(offset, offset + length), new CompletableFuture<>());
-    List<Turn> earlier;
+    PendingPart current =
+        new PendingPart(new Range(offset, offset + length), new CompletableFuture<>());
+    List<PendingPart> earlier;
     synchronized (applying) {
       earlier = applying.stream().filter(other -> other.range.overlaps(offset, length)).toList();
-      applying.add(turn);
+      applying.add(current);
     }
     try {
-      for (Turn other : earlier) {
+      for (PendingPart other : earlier) {
         var _ = other.ended.join();
       }
       part.applyTo(device);
     } finally {
       synchronized (applying) {
-        applying.remove(turn);
+        applying.remove(current);
       }
-      turn.ended.complete(true);
+      current.ended.complete(true);
     }
   }
 

@@ -13,7 +13,7 @@ import java.nio.ByteBuffer;
 public record LogEntry(Kind kind, int level, long block, int count) {
   static final int BYTES = 12;
 
-  /** What an entry describes. The codes are part of the log format. */
+  /** The type of an entry. The codes are part of the log format. */
   public enum Kind {
     DATA(1),
     TRIM(2),

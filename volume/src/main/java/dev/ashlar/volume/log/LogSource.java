@@ -12,7 +12,7 @@ public interface LogSource {
   /** Fills {@code target} from a byte offset. Holes read as zeros. */
   void read(long offset, ByteBuffer target) throws AshlarException;
 
-  /** The byte ranges that are no holes, in order. Needed only to recover from a loss. */
+  /** The stored byte ranges, without holes, in order. Needed only to recover from a loss. */
   default List<RangeSet.Range> storedRanges() throws AshlarException {
     return RangeSet.of(0, size()).ranges();
   }

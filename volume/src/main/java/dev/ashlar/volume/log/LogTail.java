@@ -34,7 +34,7 @@ public final class LogTail {
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
 
-  /** With segments that are filled completely. */
+  /** Creates a tail that fills its segments completely. */
   public LogTail(
       SegmentTable segments, int batchBlocks, LongSupplier mappedBlocks, Runnable onBatchFull) {
     this(segments, Integer.MAX_VALUE, batchBlocks, mappedBlocks, onBatchFull);

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Moves batches from the {@link LogTail} to the file, on the threads of its callers. Callers that
- * arrive during a commit share the next one, whose upload overlaps it if they are many bytes.
+ * arrive during a commit share the next one. If that one is large, its upload overlaps the running
+ * commit.
  *
  * <p>A batch stays in memory until it is durable, so no failure loses an acknowledged write. A
  * commit never spans segments; the file's chunks therefore do not either, and punching a segment
@@ -42,13 +43,13 @@ public final class LogWriter {
   /** Taken before {@code tailLock}. Fair, so that streaming does not starve a flush. */
   private final ReentrantLock ioLock = new ReentrantLock(true);
 
-  private long written;
+  private long writtenEnd;
   private volatile long lastRefusalNs;
-  private boolean exhausted;
+  private boolean reserveExhausted;
   private long exhaustedSinceNs;
   private boolean usingReserve;
   private volatile boolean hasCommitted;
-  private volatile long durable;
+  private volatile long durableEnd;
   private volatile boolean full;
   private volatile boolean expectsDeletions;
 
@@ -65,14 +66,14 @@ public final class LogWriter {
     this.tailLock = tailLock;
     this.bufferLimit = bufferLimit;
     this.clock = clock;
-    written = file.size() / BLOCK_BYTES;
-    durable = written;
+    writtenEnd = file.size() / BLOCK_BYTES;
+    durableEnd = writtenEnd;
   }
 
   /** Makes everything durable that was appended before the call. */
   public void flush() throws AshlarException {
     long target = locked(tail::end);
-    if (durable >= target) {
+    if (durableEnd >= target) {
       return;
     }
     if (ioLock.isLocked() && file instanceof PipelinedLogFile pipelined && !isFull()) {
@@ -80,7 +81,7 @@ public final class LogWriter {
     }
     ioLock.lock();
     try {
-      while (durable < target) {
+      while (durableEnd < target) {
         commitSome();
       }
     } finally {
@@ -160,7 +161,7 @@ public final class LogWriter {
   }
 
   /**
-   * Like {@link #isFull}, but up to date. An empty batch tests for space now and then, and before
+   * Like {@link #isFull}, but up to date. An empty batch tests for space periodically, and before
    * the first write, or a client could drain the reserve by reconnecting.
    */
   public boolean checkFull() throws AshlarException {
@@ -222,22 +223,22 @@ public final class LogWriter {
   }
 
   private boolean needsOwnCommit(Batch batch) {
-    return written > durable && startsSegment(batch);
+    return writtenEnd > durableEnd && startsSegment(batch);
   }
 
   private boolean startsSegment(Batch batch) {
-    return segments.segmentOf(batch.start) != segments.segmentOf(written - 1);
+    return segments.segmentOf(batch.start) != segments.segmentOf(writtenEnd - 1);
   }
 
   private void write(Batch batch) throws AshlarException {
-    if (written > 0 && startsSegment(batch)) {
+    if (writtenEnd > 0 && startsSegment(batch)) {
       file.endChunk();
     }
     file.write(batch.start * BLOCK_BYTES, batch.bytes.slice(0, batch.bytes.position()));
     for (long segment : batch.punches) {
       file.punch(segment * BLOCK_BYTES, (long) segments.segmentBlocks() * BLOCK_BYTES);
     }
-    written = batch.end();
+    writtenEnd = batch.end();
   }
 
   private void sync() throws AshlarException {
@@ -245,25 +246,28 @@ public final class LogWriter {
     if (!usingReserve) {
       full = false;
     }
-    exhausted = false;
+    reserveExhausted = false;
     hasCommitted = true;
-    durable =
+    durableEnd =
         locked(() -> {
-          tail.dropBefore(written, bufferLimit.getAsLong());
-          return written;
+          tail.dropBefore(writtenEnd, bufferLimit.getAsLong());
+          return writtenEnd;
         });
   }
 
-  /** Starts over from the last commit. Returns only if the reserve is yet to be tried. */
+  /**
+   * Rewinds to the last commit. Throws unless the cluster is full and the reserve has not been
+   * tried yet; in that case it switches to the reserve.
+   */
   private void rewind(AshlarException failure) throws AshlarException {
-    written = durable;
+    writtenEnd = durableEnd;
     if (failure.code() != ErrorCode.NO_SPACE) {
       throw failure;
     }
     long now = clock.getAsLong();
     if (usingReserve) {
-      exhaustedSinceNs = exhausted ? exhaustedSinceNs : now;
-      exhausted = true;
+      exhaustedSinceNs = reserveExhausted ? exhaustedSinceNs : now;
+      reserveExhausted = true;
       throw expectsDeletions && now - exhaustedSinceNs < RESERVE_WAIT_NS
           ? new AshlarException(ErrorCode.RETRY, failure.getMessage(), failure)
           : failure;
@@ -277,7 +281,7 @@ public final class LogWriter {
   private @Nullable Batch nextBatch() {
     tailLock.lock();
     try {
-      return tail.sealedFrom(written);
+      return tail.sealedFrom(writtenEnd);
     } finally {
       tailLock.unlock();
     }

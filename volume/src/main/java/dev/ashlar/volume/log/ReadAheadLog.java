@@ -16,14 +16,17 @@ public final class ReadAheadLog implements LogSource {
   private static final int WINDOW_BYTES = 512 << 10;
   private static final int NEAR_BYTES = WINDOW_BYTES / 4;
 
-  /** Close reads before the first window, so that a short recovery reads no more than it needs. */
-  private static final int MIN_RUN = 16;
+  /**
+   * The number of nearby reads that starts read-ahead, so that a short recovery reads no more than
+   * it needs.
+   */
+  private static final int MIN_NEARBY_READS = 16;
 
   private final LogSource log;
   private ByteBuffer window = ByteBuffer.allocate(0);
   private long windowStart;
   private long lastOffset;
-  private int run;
+  private int nearbyReads;
   private volatile boolean stopped;
 
   public ReadAheadLog(LogSource log) {
@@ -51,8 +54,8 @@ public final class ReadAheadLog implements LogSource {
     if (!stopped) {
       long step = offset - lastOffset;
       lastOffset = offset;
-      run = Math.abs(step) <= NEAR_BYTES ? run + 1 : run / 2;
-      if (run >= MIN_RUN && !contains(offset, target)) {
+      nearbyReads = Math.abs(step) <= NEAR_BYTES ? nearbyReads + 1 : nearbyReads / 2;
+      if (nearbyReads >= MIN_NEARBY_READS && !contains(offset, target)) {
         load(step < 0 ? Math.max(0, offset + target.remaining() - WINDOW_BYTES) : offset);
       }
       if (contains(offset, target)) {

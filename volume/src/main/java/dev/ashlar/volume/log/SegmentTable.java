@@ -25,7 +25,7 @@ public final class SegmentTable {
   private static final int MIN_GAIN_DIVISOR = 64;
 
   /** Checkpoints leave short segments behind, which are worth cleaning only several at a time. */
-  private static final int SCRAP_DIVISOR = 8;
+  private static final int SHORT_SEGMENT_DIVISOR = 8;
 
   private final int segmentBlocks;
   private long[] starts = new long[16];
@@ -147,12 +147,12 @@ public final class SegmentTable {
   }
 
   /**
-   * Sums up the table.
+   * Computes the totals and selects the next segment to clean.
    *
    * @param sharedEnd segments that start before this position are shared with a snapshot
    * @param copyShared whether nearly empty shared segments may be cleaned
    * @param excluded segments that must not be cleaned
-   * @param maxVictimLive the most blocks that there is space to copy
+   * @param maxVictimLive the maximum live blocks of a victim, limited by the space for their copy
    */
   public Usage usage(long sharedEnd, boolean copyShared, Set<Long> excluded, long maxVictimLive) {
     long totalLive = 0;
@@ -160,39 +160,39 @@ public final class SegmentTable {
     long cleanable = 0;
     long reclaimable = 0;
     long victim = -1;
-    double lowest = 1;
+    double lowestUtilization = 1;
     int minGain = MIN_GAIN_BLOCKS + encodedBlocks();
-    long inScraps = 0;
-    long scrap = -1;
-    double lowestScrap = 1;
+    long shortSegmentGarbage = 0;
+    long shortVictim = -1;
+    double lowestShortUtilization = 1;
     for (int i = 0; i < count; i++) {
       totalLive += live[i];
       double utilization = (double) live[i] / written[i];
-      boolean spared =
+      boolean keptForSnapshot =
           starts[i] < sharedEnd && !(copyShared && utilization < MAX_SHARED_VICTIM_UTILIZATION);
       if (live[i] == 0 && i < count - 1) {
         reclaimable += written[i];
-      } else if (!spared && !excluded.contains(starts[i])) {
+      } else if (!keptForSnapshot && !excluded.contains(starts[i])) {
         int dead = written[i] - live[i];
         garbage += dead;
         if (dead > minGain + written[i] / MIN_GAIN_DIVISOR) {
           cleanable += dead;
-          if (utilization < lowest && live[i] <= maxVictimLive) {
-            lowest = utilization;
+          if (utilization < lowestUtilization && live[i] <= maxVictimLive) {
+            lowestUtilization = utilization;
             victim = starts[i];
           }
-        } else if (dead > written[i] / SCRAP_DIVISOR) {
-          inScraps += dead;
-          if (utilization < lowestScrap) {
-            lowestScrap = utilization;
-            scrap = starts[i];
+        } else if (dead > written[i] / SHORT_SEGMENT_DIVISOR) {
+          shortSegmentGarbage += dead;
+          if (utilization < lowestShortUtilization) {
+            lowestShortUtilization = utilization;
+            shortVictim = starts[i];
           }
         }
       }
     }
-    if (inScraps > (long) SCRAP_DIVISOR * minGain) {
-      cleanable += inScraps;
-      victim = lowestScrap < lowest ? scrap : victim;
+    if (shortSegmentGarbage > (long) SHORT_SEGMENT_DIVISOR * minGain) {
+      cleanable += shortSegmentGarbage;
+      victim = lowestShortUtilization < lowestUtilization ? shortVictim : victim;
     }
     return new Usage(totalLive, garbage, cleanable, reclaimable, victim);
   }

@@ -48,7 +48,7 @@ public final class BlockMap {
   private long dirtyBytes;
   private int dirtyPages;
   private long useCounter;
-  private volatile boolean metLostPage;
+  private volatile boolean foundLostPage;
 
   public BlockMap(
       SegmentTable segments, PageSource source, int pageRows, LongSupplier memoryLimit) {
@@ -148,7 +148,7 @@ public final class BlockMap {
           loaded = load(page.positions[row], page.lengths[row]);
         } catch (AshlarException e) {
           if (e.code() == ErrorCode.DATA_LOST) {
-            metLostPage = true;
+            foundLostPage = true;
           }
           throw e;
         }
@@ -169,7 +169,8 @@ public final class BlockMap {
   }
 
   /**
-   * Has the next checkpoint rewrite the page at {@code position}. Returns false if it is obsolete.
+   * Makes the next checkpoint rewrite the page at {@code position}. Returns false if it is
+   * obsolete.
    */
   public boolean relocatePage(int level, long block, long position) throws AshlarException {
     Page page = seek(block, level).page;
@@ -198,7 +199,7 @@ public final class BlockMap {
     return blocks;
   }
 
-  /** Counts the mapped blocks, and the live blocks of each segment, again. */
+  /** Recounts the mapped blocks and the live blocks of each segment. */
   public void recount() throws AshlarException {
     segments.clearLive();
     mappedBlocks = 0;
@@ -213,7 +214,7 @@ public final class BlockMap {
     });
   }
 
-  /** Has the next checkpoint rewrite the pages that are stored at some positions. */
+  /** Makes the next checkpoint rewrite the pages whose positions match. */
   public void relocatePages(LongPredicate positions) throws AshlarException {
     List<Subtree> selected = new ArrayList<>();
     walkIntact((page, subtree) -> {
@@ -275,7 +276,7 @@ public final class BlockMap {
 
   /** Whether a lookup has failed because a page is lost. Needs no lock. */
   public boolean hasMetLostPage() {
-    return metLostPage;
+    return foundLostPage;
   }
 
   public long mappedBlocks() {

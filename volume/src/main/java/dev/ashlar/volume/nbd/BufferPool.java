@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The off-heap memory that request payloads share, allocated on first use. Thread-safe.
  *
- * <p>A stalled client keeps its buffers, so nobody ever waits for this pool. An export gets buffers
- * only while it holds no more than remain free, which leaves some for the others.
+ * <p>A stalled client keeps its buffers, so callers never wait for this pool. An export gets
+ * buffers only while it holds no more than remain free, which leaves some for the others.
  */
 final class BufferPool {
   private final List<SizeClass> classes;
@@ -47,35 +47,35 @@ final class BufferPool {
 
   /** Returns buffers with {@code length} bytes in total, or null if the export has its share. */
   synchronized @Nullable List<ByteBuffer> tryTake(String export, int length) {
-    SizeClass size = classFor(length);
-    int count = Math.ceilDiv(length, size.bytes);
-    if (size.heldByExport.getOrDefault(export, 0) + count > size.available) {
+    SizeClass sizeClass = classFor(length);
+    int count = Math.ceilDiv(length, sizeClass.bytes);
+    if (sizeClass.heldByExport.getOrDefault(export, 0) + count > sizeClass.available) {
       return null;
     }
     List<ByteBuffer> buffers = new ArrayList<>(count);
-    for (int left = length; left > 0; left -= size.bytes) {
-      ByteBuffer free = size.allocated.poll();
-      ByteBuffer buffer = free != null ? free.clear() : ByteBuffer.allocateDirect(size.bytes);
-      buffers.add(buffer.limit(Math.min(left, size.bytes)));
-      size.available--;
-      size.heldByExport.merge(export, 1, Integer::sum);
+    for (int left = length; left > 0; left -= sizeClass.bytes) {
+      ByteBuffer free = sizeClass.allocated.poll();
+      ByteBuffer buffer = free != null ? free.clear() : ByteBuffer.allocateDirect(sizeClass.bytes);
+      buffers.add(buffer.limit(Math.min(left, sizeClass.bytes)));
+      sizeClass.available--;
+      sizeClass.heldByExport.merge(export, 1, Integer::sum);
     }
     return buffers;
   }
 
   synchronized void release(String export, List<ByteBuffer> buffers) {
     for (ByteBuffer buffer : buffers) {
-      SizeClass size = classFor(buffer.capacity());
-      size.allocated.push(buffer);
-      size.available++;
-      size.heldByExport.computeIfPresent(export, (_, held) -> held == 1 ? null : held - 1);
+      SizeClass sizeClass = classFor(buffer.capacity());
+      sizeClass.allocated.push(buffer);
+      sizeClass.available++;
+      sizeClass.heldByExport.computeIfPresent(export, (_, held) -> held == 1 ? null : held - 1);
     }
   }
 
   private SizeClass classFor(int length) {
-    for (SizeClass size : classes) {
-      if (length <= size.bytes) {
-        return size;
+    for (SizeClass sizeClass : classes) {
+      if (length <= sizeClass.bytes) {
+        return sizeClass;
       }
     }
     return classes.getLast();

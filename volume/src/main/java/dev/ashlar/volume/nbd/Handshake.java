@@ -218,16 +218,16 @@ final class Handshake implements AutoCloseable {
   }
 
   private short flags(Exports.Description export) {
-    int always = Nbd.FLAG_HAS_FLAGS | Nbd.FLAG_SEND_FLUSH | Nbd.FLAG_CAN_MULTI_CONN;
-    int writing =
+    int commonFlags = Nbd.FLAG_HAS_FLAGS | Nbd.FLAG_SEND_FLUSH | Nbd.FLAG_CAN_MULTI_CONN;
+    int writeFlags =
         Nbd.FLAG_SEND_FUA
             | Nbd.FLAG_SEND_TRIM
             | Nbd.FLAG_SEND_WRITE_ZEROES
             | Nbd.FLAG_SEND_FAST_ZERO;
     return (short)
-        (always
+        (commonFlags
             | (structuredReplies ? Nbd.FLAG_SEND_DF : 0)
-            | (export.readOnly() ? Nbd.FLAG_READ_ONLY : writing));
+            | (export.readOnly() ? Nbd.FLAG_READ_ONLY : writeFlags));
   }
 
   private static String string(ByteBuffer data) {

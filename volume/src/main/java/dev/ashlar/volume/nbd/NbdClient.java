@@ -32,17 +32,17 @@ public final class NbdClient {
 
   private record Pending(ByteBuffer target, CompletableFuture<Integer> error) {}
 
-  private final Duration patience;
+  private final Duration connectionTimeout;
   private final Map<Long, Pending> pending = new HashMap<>();
   private @Nullable SocketChannel connection;
   private long lastCookie;
-  private boolean givenUp;
+  private boolean abandoned;
 
   /**
-   * @param patience how long a request waits for a connection
+   * @param connectionTimeout how long a request waits for a connection
    */
-  public NbdClient(Duration patience) {
-    this.patience = patience;
+  public NbdClient(Duration connectionTimeout) {
+    this.connectionTimeout = connectionTimeout;
   }
 
   /** Uses a connection until it ends, which is reported as an exception. One call at a time. */
@@ -67,7 +67,7 @@ public final class NbdClient {
 
   /** No connection will follow, so requests fail instead of waiting for one. */
   public synchronized void giveUp() {
-    givenUp = true;
+    abandoned = true;
     notifyAll();
   }
 
@@ -101,20 +101,21 @@ public final class NbdClient {
 
   /** Makes a range read as zeros and releases its space. */
   public void trim(long offset, long length) throws IOException {
-    ByteBuffer none = ByteBuffer.allocate(0);
+    ByteBuffer empty = ByteBuffer.allocate(0);
     for (long done = 0; done < length; done += MAX_TRIM_BYTES) {
-      call(Nbd.CMD_TRIM, offset + done, (int) Math.min(MAX_TRIM_BYTES, length - done), none, none);
+      call(
+          Nbd.CMD_TRIM, offset + done, (int) Math.min(MAX_TRIM_BYTES, length - done), empty, empty);
     }
   }
 
   public void flush() throws IOException {
-    ByteBuffer none = ByteBuffer.allocate(0);
-    call(Nbd.CMD_FLUSH, 0, 0, none, none);
+    ByteBuffer empty = ByteBuffer.allocate(0);
+    call(Nbd.CMD_FLUSH, 0, 0, empty, empty);
   }
 
   private void call(int command, long offset, int length, ByteBuffer source, ByteBuffer target)
       throws IOException {
-    long deadline = System.nanoTime() + patience.toNanos();
+    long deadline = System.nanoTime() + connectionTimeout.toNanos();
     int error = UNANSWERED;
     while (error == UNANSWERED) {
       Pending request = new Pending(target.duplicate(), new CompletableFuture<>());
@@ -130,7 +131,7 @@ public final class NbdClient {
           request
               .error
               .copy()
-              .orTimeout(patience.plus(SERVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
+              .orTimeout(connectionTimeout.plus(SERVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
               .exceptionally(_ -> abandon(socket));
       send(socket, header, source.duplicate());
       error = request.error.join();
@@ -148,7 +149,7 @@ public final class NbdClient {
       if (connection != null) {
         return connection;
       }
-      if (givenUp) {
+      if (abandoned) {
         throw new IOException("The export is no longer served");
       }
       try {
@@ -158,7 +159,7 @@ public final class NbdClient {
         throw new IOException("Interrupted while waiting for the gateway", e);
       }
     }
-    throw new IOException("No gateway answered within " + patience.toSeconds() + " s");
+    throw new IOException("No gateway answered within " + connectionTimeout.toSeconds() + " s");
   }
 
   private static void send(SocketChannel socket, ByteBuffer header, ByteBuffer payload) {

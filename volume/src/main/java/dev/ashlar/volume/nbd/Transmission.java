@@ -41,7 +41,7 @@ final class Transmission {
   private final BufferPool buffers;
   private final @Nullable OperationObserver observer;
 
-  /** In bytes. A minimum charge per request also limits their number. */
+  /** Limits the payload bytes in flight. A minimum charge also limits the number of requests. */
   private final Semaphore budget = new Semaphore(Nbd.MAX_PAYLOAD_BYTES);
 
   private final Semaphore privateBytes = new Semaphore(PRIVATE_BYTES);
@@ -123,7 +123,7 @@ final class Transmission {
           privateBytes.release(ownBytes);
           budget.release(charge);
         };
-    boolean handedOver = false;
+    boolean started = false;
     try {
       if (shared == null && length > ownBytes) {
         stream(request, payload.getFirst());
@@ -135,9 +135,9 @@ final class Transmission {
         }
       }
       Thread.ofVirtual().name("nbd-request").start(() -> execute(request, payload, release));
-      handedOver = true;
+      started = true;
     } finally {
-      if (!handedOver) {
+      if (!started) {
         release.run();
       }
     }
@@ -183,19 +183,19 @@ final class Transmission {
   }
 
   private Request.Failure failure(Request request, Exception cause) {
-    if (!(cause instanceof AshlarException known)) {
+    if (!(cause instanceof AshlarException failure)) {
       LOG.error("Internal error in {} to {}", request, session.name(), cause);
       return new Request.Failure(Nbd.EIO, "Internal error; see the gateway's log");
     }
     if (System.nanoTime() - lastLoggedNs >= LOG_INTERVAL_NS) {
       lastLoggedNs = System.nanoTime();
-      LOG.warn("A request to {} failed: {}", session.name(), known.getMessage());
+      LOG.warn("A request to {} failed: {}", session.name(), failure.getMessage());
     }
     int error =
-        known.code() == ErrorCode.NO_SPACE
+        failure.code() == ErrorCode.NO_SPACE
             ? Nbd.ENOSPC
-            : known.code() == ErrorCode.LEASE_LOST ? Nbd.EPERM : Nbd.EIO;
-    return new Request.Failure(error, known.getMessage());
+            : failure.code() == ErrorCode.LEASE_LOST ? Nbd.EPERM : Nbd.EIO;
+    return new Request.Failure(error, failure.getMessage());
   }
 
   private ByteBuffer[] read(Request request, List<ByteBuffer> payload) throws AshlarException {
@@ -320,7 +320,7 @@ final class Transmission {
         try {
           device.read(at, piece(buffer, at, end));
         } catch (AshlarException | RuntimeException e) {
-          wire.close(); // the header has promised data, so the protocol leaves no other way
+          wire.close(); // the header announced data, so no error can be sent
           throw e;
         }
         wire.send(buffer);
