@@ -16,13 +16,13 @@ public record Invocation(CommandLine line, Terminal terminal) {
   }
 
   /** Returns the operands, after checking that their number is within the bounds. */
-  public List<String> operands(int min, int max, String what) throws UsageException {
+  public List<String> operands(int min, int max, String description) throws UsageException {
     int n = operands().size();
     if (n < min) {
-      throw new UsageException("Missing operand: expected " + what);
+      throw new UsageException("Missing operand: expected " + description);
     }
     if (n > max) {
-      throw new UsageException("Too many operands: expected " + what);
+      throw new UsageException("Too many operands: expected " + description);
     }
     return operands();
   }
@@ -36,17 +36,18 @@ public record Invocation(CommandLine line, Terminal terminal) {
     return line.getOptionValue(option);
   }
 
-  public String text(String option, String otherwise) {
-    return line.getOptionValue(option, otherwise);
+  public String text(String option, String defaultValue) {
+    return line.getOptionValue(option, defaultValue);
   }
 
-  public int integer(String option, int otherwise, int min, int max) throws UsageException {
+  public int integer(String option, int defaultValue, int min, int max) throws UsageException {
     String text = text(option);
-    return text == null ? otherwise : integer("--" + option, text, min, max);
+    return text == null ? defaultValue : integer("--" + option, text, min, max);
   }
 
-  /** Parses an integer within bounds; {@code what} names it in the error message. */
-  public static int integer(String what, String text, int min, int max) throws UsageException {
+  /** Parses an integer within bounds; {@code description} names it in the error message. */
+  public static int integer(String description, String text, int min, int max)
+      throws UsageException {
     try {
       int value = Integer.parseInt(text.strip());
       if (value >= min && value <= max) {
@@ -54,17 +55,24 @@ public record Invocation(CommandLine line, Terminal terminal) {
       }
     } catch (NumberFormatException e) {
       throw new UsageException(
-          what + " must be a whole number from " + min + " to " + max + ", but is '" + text + "'",
+          description
+              + " must be a whole number from "
+              + min
+              + " to "
+              + max
+              + ", but is '"
+              + text
+              + "'",
           e);
     }
     throw new UsageException(
-        what + " must be a whole number from " + min + " to " + max + ", but is " + text);
+        description + " must be a whole number from " + min + " to " + max + ", but is " + text);
   }
 
-  public Duration duration(String option, Duration otherwise) throws UsageException {
+  public Duration duration(String option, Duration defaultValue) throws UsageException {
     String text = text(option);
     try {
-      return text == null ? otherwise : Durations.parse(text);
+      return text == null ? defaultValue : Durations.parse(text);
     } catch (IllegalArgumentException e) {
       throw new UsageException("--" + option + ": " + e.getMessage(), e);
     }

@@ -115,10 +115,10 @@ public final class Program {
       terminal.out().println("ashlar " + version);
       return ExitCode.GOOD;
     }
-    List<String> strange =
+    List<String> unexpected =
         leading.stream().filter(o -> !o.equals("--help") && !o.equals("-h")).toList();
-    if (!strange.isEmpty()) {
-      return usage(NAME, "No command given, only " + String.join(" ", strange), NAME + " help");
+    if (!unexpected.isEmpty()) {
+      return usage(NAME, "No command given, only " + String.join(" ", unexpected), NAME + " help");
     }
     List<String> words = arguments.isEmpty() ? arguments : arguments.subList(1, arguments.size());
     if (words.isEmpty() || words.getFirst().startsWith("-")) {

@@ -60,9 +60,9 @@ final class AotTraining implements AutoCloseable {
     try {
       switch (arguments.size()) {
         case 1 -> {
-          try (AotTraining rehearsal = new AotTraining(Path.of(arguments.getFirst()))) {
-            rehearsal.train(terminal);
-            rehearsal.trainSecure(terminal);
+          try (AotTraining training = new AotTraining(Path.of(arguments.getFirst()))) {
+            training.train(terminal);
+            training.trainSecure(terminal);
           }
         }
         case 2 ->

@@ -39,7 +39,7 @@ final class TrainingCommands {
       Files.write(tree.resolve("f" + i), new byte[i << 10]);
     }
     Program program = Main.program(silent(cluster, terminal));
-    for (List<String> scene :
+    for (List<String> commandLine :
         List.of(
             List.of("help"),
             List.of("status"),
@@ -60,20 +60,20 @@ final class TrainingCommands {
             List.of("wait-healthy"),
             List.of("status", "--json"),
             List.of("rm", "-r", "/a"))) {
-      int code = program.run(scene.toArray(String[]::new));
+      int code = program.run(commandLine.toArray(String[]::new));
       if (code != ExitCode.GOOD) {
-        throw new FailedException(String.join(" ", scene) + " ended with " + code);
+        throw new FailedException(String.join(" ", commandLine) + " ended with " + code);
       }
     }
   }
 
   /** Returns a terminal that discards everything but errors. */
   private static Terminal silent(String cluster, Terminal terminal) {
-    OutputStream nowhere = OutputStream.nullOutputStream();
+    OutputStream discard = OutputStream.nullOutputStream();
     return new Terminal(
         System.in,
-        new PrintStream(nowhere, false, StandardCharsets.UTF_8),
-        Channels.newChannel(nowhere),
+        new PrintStream(discard, false, StandardCharsets.UTF_8),
+        Channels.newChannel(discard),
         terminal.err(),
         false,
         false,

@@ -73,11 +73,11 @@ up the tolerance of a host loss. 'used' is Ashlar's own data, and 'size' is used
   }
 
   private static void row(
-      PrintStream out, String what, long all, long free, LongFunction<String> size) {
+      PrintStream out, String label, long all, long free, LongFunction<String> size) {
     long used = Math.max(0, all - free);
     out.printf(
         "%-6s %18s %18s %18s %4d%%%n",
-        what,
+        label,
         size.apply(all),
         size.apply(used),
         size.apply(free),

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * The cluster's health as {@code health} and {@code status} show it. The components are the JSON
  * fields.
  *
- * @param mayFail null if no leader could tell
+ * @param mayFail null if no leader reported it
  * @param volumes null until the leader has counted them
  */
 record HealthView(

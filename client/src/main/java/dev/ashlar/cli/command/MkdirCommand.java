@@ -64,12 +64,12 @@ public final class MkdirCommand implements CliCommand {
         each.run(
             path,
             () -> {
-              Attr made =
+              Attr created =
                   in.has("p")
                       ? connection.fs().mkdirs(path, MODE)
                       : make(connection, Paths.normalize(path));
               if (!policy.isEmpty()) {
-                connection.files().setDirectoryPolicy(made.inode(), policy);
+                connection.files().setDirectoryPolicy(created.inode(), policy);
               }
             });
       }

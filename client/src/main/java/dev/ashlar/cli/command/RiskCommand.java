@@ -149,12 +149,12 @@ public final class RiskCommand implements CliCommand {
     }
     List<RiskPage.File> files = new ArrayList<>();
     List<Volume> volumes = new ArrayList<>();
-    paths.forEach((path, already) -> {
+    paths.forEach((path, alreadyUnreadable) -> {
       Matcher volume = VOLUME_FILE.matcher(path);
       if (volume.matches()) {
-        volumes.add(new Volume(volume.group(1), already));
+        volumes.add(new Volume(volume.group(1), alreadyUnreadable));
       } else {
-        files.add(new RiskPage.File(path, already));
+        files.add(new RiskPage.File(path, alreadyUnreadable));
       }
     });
     List<LostDisk> lost =
@@ -184,7 +184,7 @@ public final class RiskCommand implements CliCommand {
     }
   }
 
-  private static String line(String label, String name, boolean already) {
-    return label + Terminal.harmless(name) + (already ? "  (already unreadable)" : "");
+  private static String line(String label, String name, boolean alreadyUnreadable) {
+    return label + Terminal.harmless(name) + (alreadyUnreadable ? "  (already unreadable)" : "");
   }
 }

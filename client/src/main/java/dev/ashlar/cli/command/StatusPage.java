@@ -111,13 +111,13 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
 
   private void groups(boolean each) {
     out.println();
-    long hurt = s.groups().stream().filter(g -> g.missing() > 0).count();
+    long degraded = s.groups().stream().filter(g -> g.missing() > 0).count();
     long crowded = s.groups().stream().filter(g -> g.crowded() > 0).count();
     out.println(
         "groups      "
             + s.groups().size()
             + " placement groups, "
-            + (hurt == 0 ? "all complete" : hurt + " with members missing")
+            + (degraded == 0 ? "all complete" : degraded + " with members missing")
             + (crowded == 0 ? "" : ", " + crowded + " crowded (members share a failure domain)"));
     if (each) {
       List<List<String>> rows = new ArrayList<>();

@@ -33,15 +33,15 @@ public interface FsckCluster {
 
   /** A page of files. The default translates {@link #scanFiles}; its offsets count chunks. */
   default ContentPage scanContent(ScanContent request) throws AshlarException {
-    ScanFiles asked =
+    ScanFiles scan =
         new ScanFiles(Math.max(0, request.inode() - 1), request.limit(), (int) request.offset(), 0);
-    MasterReply.Files page = scanFiles(asked);
+    MasterReply.Files page = scanFiles(scan);
     List<FileContent> files = new ArrayList<>();
     for (MasterReply.FileChunks file : page.files()) {
       List<Chunk> chunks =
           file.chunks().stream().map(c -> new Chunk(file.attr().policy(), c, false)).toList();
       files.add(
-          new FileContent(file.attr(), file.path(), asked.continues(file.attr().inode()), chunks));
+          new FileContent(file.attr(), file.path(), scan.continues(file.attr().inode()), chunks));
     }
     ScanFiles next = page.next(request.limit());
     return new ContentPage(

@@ -19,12 +19,12 @@ final class OutageNotice implements AutoCloseable {
   }
 
   private static void watch(AshlarFileSystem fs, ClientConfig config, PrintStream err) {
-    boolean told = false;
+    boolean notified = false;
     try {
       while (true) {
         Thread.sleep(POLL);
         Optional<String> outage = fs.outage(QUIET);
-        if (outage.isPresent() && !told) {
+        if (outage.isPresent() && !notified) {
           err.println(
               Terminal.harmless(
                   "ashlar: waiting for the cluster at "
@@ -33,7 +33,7 @@ final class OutageNotice implements AutoCloseable {
                       + outage.get()
                       + ")"));
         }
-        told = outage.isPresent();
+        notified = outage.isPresent();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

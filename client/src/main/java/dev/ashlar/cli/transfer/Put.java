@@ -129,9 +129,10 @@ public final class Put {
   private void directoryOperand(Path source, BasicFileAttributes a, Destination to)
       throws IOException {
     Path name = source.getFileName();
-    boolean itself = name == null || name.toString().equals(".") || name.toString().equals("..");
+    boolean contentsOnly =
+        name == null || name.toString().equals(".") || name.toString().equals("..");
     Attr directory = to.directory();
-    if (itself && directory != null) {
+    if (contentsOnly && directory != null) {
       push(
           source, new RemoteTree.Directory(directory.inode(), false), to.directoryPath(), () -> {});
     } else {
@@ -308,9 +309,10 @@ public final class Put {
     return text(last, "The name");
   }
 
-  private static String text(Path path, String what) throws IOException {
+  private static String text(Path path, String description) throws IOException {
     if (!Utf8.isValid(path)) {
-      throw new FailedException(what + " is not UTF-8, so the entry was skipped; convert it first");
+      throw new FailedException(
+          description + " is not UTF-8, so the entry was skipped; convert it first");
     }
     return path.toString();
   }

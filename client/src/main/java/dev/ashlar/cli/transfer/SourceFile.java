@@ -159,10 +159,10 @@ final class SourceFile implements AutoCloseable {
   }
 
   private boolean stillMatches(long length) throws IOException {
-    CRC32C again = new CRC32C();
+    CRC32C secondChecksum = new CRC32C();
     Predicate<ByteBuffer> sum =
         bytes -> {
-          again.update(bytes);
+          secondChecksum.update(bytes);
           return true;
         };
     long position = 0;
@@ -172,7 +172,7 @@ final class SourceFile implements AutoCloseable {
       }
       position = hole.end();
     }
-    return read(position, length, sum) && again.getValue() == checksum.getValue();
+    return read(position, length, sum) && secondChecksum.getValue() == checksum.getValue();
   }
 
   /** Preallocated space is reported as data once it is cached, so such data is compared. */
@@ -199,11 +199,11 @@ final class SourceFile implements AutoCloseable {
     return true;
   }
 
-  private FailedException changed(String how) {
+  private FailedException changed(String change) {
     return new FailedException(
         path
             + " "
-            + how
+            + change
             + " while it was being read, so the destination was left unchanged."
             + " Run put again when the file is no longer being written");
   }

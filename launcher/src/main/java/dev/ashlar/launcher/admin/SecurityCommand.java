@@ -290,8 +290,8 @@ public final class SecurityCommand implements CliCommand {
     return Path.of(text);
   }
 
-  private static Duration validity(Invocation in, Duration otherwise) throws UsageException {
-    return Duration.ofDays(in.integer("days", (int) otherwise.toDays(), 1, MAX_DAYS));
+  private static Duration validity(Invocation in, Duration defaultValue) throws UsageException {
+    return Duration.ofDays(in.integer("days", (int) defaultValue.toDays(), 1, MAX_DAYS));
   }
 
   private static void report(Invocation in, String verb, Credentials credentials) {

@@ -44,7 +44,7 @@ public record ConfigFile(String name, List<Entry> entries) {
     int next = 0;
     while (next < lines.size()) {
       StringBuilder line = new StringBuilder(lines.get(next++));
-      String where = file + ":" + next + ": ";
+      String location = file + ":" + next + ": ";
       if (IGNORED.matcher(line).matches()) {
         continue;
       }
@@ -57,13 +57,13 @@ public record ConfigFile(String name, List<Entry> entries) {
       String key = written.toLowerCase(Locale.ROOT).replace('_', '-');
       if (!keys.contains(key)) {
         throw new UsageException(
-            where
+            location
                 + "unknown key '"
                 + written.substring(0, Math.min(40, written.length()))
                 + "': write KEY=VALUE, with one of "
                 + String.join(", ", keys));
       }
-      entries.add(new Entry(where + key, key, assignment.group(2)));
+      entries.add(new Entry(location + key, key, assignment.group(2)));
     }
     return new ConfigFile(file.toString(), List.copyOf(entries));
   }

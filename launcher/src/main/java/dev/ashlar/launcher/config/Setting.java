@@ -11,7 +11,7 @@ import java.util.function.Function;
 public record Setting(String where, String text, Source source) {
   /** How much interpretation the text still needs. */
   public enum Source {
-    /** A shell has usually dealt with it. */
+    /** Usually already expanded by a shell. */
     FLAG,
     FILE,
     /** In single quotes in a file: taken exactly as written. */

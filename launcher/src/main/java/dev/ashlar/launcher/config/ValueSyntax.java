@@ -24,7 +24,7 @@ public final class ValueSyntax {
   private final String text;
   private final boolean list;
   private final Function<String, @Nullable String> environment;
-  private int at;
+  private int position;
 
   private ValueSyntax(
       ConfigFile.Entry entry, boolean list, Function<String, @Nullable String> environment) {
@@ -44,7 +44,7 @@ public final class ValueSyntax {
       throws UsageException {
     ValueSyntax syntax = new ValueSyntax(entry, list, environment);
     List<Setting> items = new ArrayList<>();
-    while (syntax.at < syntax.text.length()) {
+    while (syntax.position < syntax.text.length()) {
       Setting item = syntax.item();
       if (item.text().indexOf('\uFFFD') >= 0) {
         throw item.error("the value is not valid UTF-8: save the file as UTF-8");
@@ -62,14 +62,14 @@ public final class ValueSyntax {
   }
 
   private Setting item() throws UsageException {
-    while (isSpace(at)) {
-      at++;
+    while (isSpace(position)) {
+      position++;
     }
-    boolean literal = text.startsWith("'", at);
-    if (!literal && !text.startsWith("\"", at)) {
+    boolean literal = text.startsWith("'", position);
+    if (!literal && !text.startsWith("\"", position)) {
       return line.part(unquoted());
     }
-    String quoted = quoted(text.charAt(at++));
+    String quoted = quoted(text.charAt(position++));
     String rest = unquoted();
     if (!rest.isEmpty() && !rest.startsWith("=")) {
       throw line.error("unexpected '" + rest + "' after the closing quote");
@@ -80,15 +80,15 @@ public final class ValueSyntax {
 
   private String quoted(char quote) throws UsageException {
     StringBuilder out = new StringBuilder();
-    while (at < text.length()) {
-      if (quote == '\'' && text.startsWith("''", at)) {
+    while (position < text.length()) {
+      if (quote == '\'' && text.startsWith("''", position)) {
         out.append(quote);
-        at += 2;
-      } else if (text.charAt(at) == quote) {
-        at++;
+        position += 2;
+      } else if (text.charAt(position) == quote) {
+        position++;
         return out.toString();
       } else if (quote == '\'') {
-        out.append(text.charAt(at++));
+        out.append(text.charAt(position++));
       } else {
         out.append(next());
       }
@@ -98,27 +98,27 @@ public final class ValueSyntax {
 
   private String unquoted() throws UsageException {
     StringBuilder out = new StringBuilder();
-    while (at < text.length()) {
-      if (list && text.charAt(at) == ',') {
-        at++;
+    while (position < text.length()) {
+      if (list && text.charAt(position) == ',') {
+        position++;
         break;
       }
-      if (text.charAt(at) == '#' && (out.isEmpty() || isSpace(at - 1))) {
-        if (text.indexOf('\n', at) >= 0) {
+      if (text.charAt(position) == '#' && (out.isEmpty() || isSpace(position - 1))) {
+        if (text.indexOf('\n', position) >= 0) {
           throw line.error("a comment cannot be continued with a backslash");
         }
-        at = text.length();
+        position = text.length();
         break;
       }
-      Matcher odd = here(AMBIGUOUS);
-      if (odd.lookingAt()) {
-        String what =
-            odd.group().matches("\\p{C}")
-                ? "U+%04X".formatted(odd.group().codePointAt(0))
-                : odd.group().strip();
+      Matcher ambiguous = matcherAtPosition(AMBIGUOUS);
+      if (ambiguous.lookingAt()) {
+        String token =
+            ambiguous.group().matches("\\p{C}")
+                ? "U+%04X".formatted(ambiguous.group().codePointAt(0))
+                : ambiguous.group().strip();
         throw line.error(
             "'"
-                + what
+                + token
                 + "' is ambiguous: start comments with ' #' and separate items with commas, or "
                 + QUOTE_IT);
       }
@@ -129,27 +129,27 @@ public final class ValueSyntax {
 
   /** Consumes one character, escape or variable. */
   private String next() throws UsageException {
-    Matcher variable = here(VARIABLE);
+    Matcher variable = matcherAtPosition(VARIABLE);
     if (variable.lookingAt()) {
-      at = variable.end();
+      position = variable.end();
       return lookUp(line, variable, environment);
     }
-    Matcher unicode = here(UNICODE_ESCAPE);
+    Matcher unicode = matcherAtPosition(UNICODE_ESCAPE);
     if (unicode.lookingAt()) {
-      at = unicode.end();
+      position = unicode.end();
       return Character.toString(Integer.parseInt(unicode.group(1), 16));
     }
-    char c = text.charAt(at++);
+    char c = text.charAt(position++);
     if (c == '$') {
       throw line.error("only $NAME and ${NAME} are expanded: " + QUOTE_IT);
     }
     if (c != '\\') {
       return c == '\n' ? "" : String.valueOf(c);
     }
-    if (text.substring(at).isBlank() || Character.isLetterOrDigit(text.charAt(at))) {
+    if (text.substring(position).isBlank() || Character.isLetterOrDigit(text.charAt(position))) {
       throw line.error("a backslash must end the line or escape punctuation: " + QUOTE_IT);
     }
-    return String.valueOf(text.charAt(at++));
+    return String.valueOf(text.charAt(position++));
   }
 
   static String lookUp(Setting in, Matcher variable, Function<String, @Nullable String> environment)
@@ -162,8 +162,8 @@ public final class ValueSyntax {
     return value;
   }
 
-  private Matcher here(Pattern pattern) {
-    return pattern.matcher(text).region(at, text.length());
+  private Matcher matcherAtPosition(Pattern pattern) {
+    return pattern.matcher(text).region(position, text.length());
   }
 
   private boolean isSpace(int index) {

@@ -96,7 +96,7 @@ final class Demo {
     long t = begin("start the cluster" + (cluster.settings().secure() ? " with mutual TLS" : ""));
     CompletableFuture<ExpectedFiles> gathering = gather();
     cluster.up();
-    ExpectedFiles truth = await(gathering);
+    ExpectedFiles expected = await(gathering);
     try (AshlarFileSystem fs = cluster.connect()) {
       end(
           t,
@@ -105,7 +105,7 @@ final class Demo {
               + ", "
               + fs.admin().status().servers().size()
               + " servers");
-      store(fs, truth);
+      store(fs, expected);
       List<String> victims;
       t = begin("create a thin 1 TiB volume, write to it, snapshot it, overwrite it");
       try (DemoVolume volume = new DemoVolume(fs)) {
@@ -114,10 +114,10 @@ final class Demo {
         t = begin("read the volume and its snapshot with three servers down");
         end(t, volume.verify());
       }
-      readBack(fs, truth, "read all files with three servers down", "degraded");
+      readBack(fs, expected, "read all files with three servers down", "degraded");
       rebuild(fs, victims);
-      failover(fs, truth);
-      verify(fs, truth);
+      failover(fs, expected);
+      verify(fs, expected);
     }
   }
 
@@ -149,15 +149,15 @@ final class Demo {
     }
   }
 
-  private void store(AshlarFileSystem fs, ExpectedFiles truth) throws IOException {
-    long t = begin("store the JDK's lib/modules and " + truth.tree.size() + " small files");
+  private void store(AshlarFileSystem fs, ExpectedFiles expected) throws IOException {
+    long t = begin("store the JDK's lib/modules and " + expected.tree.size() + " small files");
     fs.mkdirs("/demo", 0755);
-    put(fs, List.of(truth.files.big(), truth.files.tree()), "/demo", silentProgress());
+    put(fs, List.of(expected.files.big(), expected.files.tree()), "/demo", silentProgress());
     end(
         t,
-        Sizes.human(truth.bytes)
+        Sizes.human(expected.bytes)
             + ", "
-            + Sizes.rate(truth.bytes, System.nanoTime() - t)
+            + Sizes.rate(expected.bytes, System.nanoTime() - t)
             + ", durable");
   }
 
@@ -197,9 +197,10 @@ final class Demo {
     return victims;
   }
 
-  private void readBack(AshlarFileSystem fs, ExpectedFiles truth, String what, String name)
+  private void readBack(
+      AshlarFileSystem fs, ExpectedFiles expected, String description, String name)
       throws IOException {
-    long t = begin(what);
+    long t = begin(description);
     Path target = Files.createDirectory(cluster.dir().resolve(name));
     List<String> errors = new ArrayList<>();
     Tasks tasks = new Tasks(PARALLEL, errors::add);
@@ -207,18 +208,23 @@ final class Demo {
       get.copy(
           List.of("/demo/modules", "/demo/tree"), LocalDestination.of(target.toString()), true);
     }
-    long took = System.nanoTime() - t;
+    long elapsedNs = System.nanoTime() - t;
     if (tasks.failures() > 0) {
       throw new FailedException(
           "get: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
     }
-    if (!DemoFiles.digests(target.resolve("tree")).equals(truth.tree)
-        || !DemoFiles.sha256(target.resolve("modules")).equals(truth.big)) {
+    if (!DemoFiles.digests(target.resolve("tree")).equals(expected.tree)
+        || !DemoFiles.sha256(target.resolve("modules")).equals(expected.big)) {
       throw new FailedException(
-          "The data read differs from the data stored: compare " + target + " with " + truth.files);
+          "The data read differs from the data stored: compare "
+              + target
+              + " with "
+              + expected.files);
     }
     Trees.delete(target);
-    end(t, truth.count() + " files identical (SHA-256), " + Sizes.rate(truth.bytes, took));
+    end(
+        t,
+        expected.count() + " files identical (SHA-256), " + Sizes.rate(expected.bytes, elapsedNs));
   }
 
   private void rebuild(AshlarFileSystem fs, List<String> victims)
@@ -240,7 +246,7 @@ final class Demo {
     end(t, disk.blocks() + " blocks, " + Sizes.human(disk.usedBytes()) + " permanently lost");
     t = begin("rebuild");
     ClusterStatus whole = awaitFullRedundancy(fs, disk, t);
-    long took = System.nanoTime() - t;
+    long elapsedNs = System.nanoTime() - t;
     ClusterStatus.Rebuild r = whole.rebuild();
     if (disk.blocks() > 0 && r.doneBlocks() == 0) {
       throw new FailedException("The masters report full redundancy, but nothing was rebuilt");
@@ -251,7 +257,7 @@ final class Demo {
             + " blocks, "
             + Sizes.human(r.doneBytes())
             + ", "
-            + Sizes.rate(r.doneBytes(), took)
+            + Sizes.rate(r.doneBytes(), elapsedNs)
             + " with detection; "
             + whole.redundancy().whole()
             + " chunks fully redundant");
@@ -283,17 +289,17 @@ final class Demo {
   }
 
   /** Kills the leader during a put, which must still succeed. */
-  private void failover(AshlarFileSystem fs, ExpectedFiles truth)
+  private void failover(AshlarFileSystem fs, ExpectedFiles expected)
       throws IOException, InterruptedException {
     String leader = fs.admin().status().leader();
     long t = begin("kill -9 the leading master, " + leader + ", in the middle of a put");
-    long size = Files.size(truth.files.big());
+    long size = Files.size(expected.files.big());
     Progress progress = silentProgress();
     CompletableFuture<Void> put =
         CompletableFuture.runAsync(
             () -> {
               try {
-                put(fs, List.of(truth.files.big()), "/demo/again", progress);
+                put(fs, List.of(expected.files.big()), "/demo/again", progress);
               } catch (IOException e) {
                 throw new CompletionException(e);
               }
@@ -326,15 +332,16 @@ final class Demo {
     end(t, "3 masters");
   }
 
-  private void verify(AshlarFileSystem fs, ExpectedFiles truth) throws IOException {
+  private void verify(AshlarFileSystem fs, ExpectedFiles expected) throws IOException {
     long t = begin("fsck --verify: every byte on every disk, parity against data");
-    List<String> told = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     try (ClusterFsck blocks = new ClusterFsck(fs);
         Fsck fsck =
-            new Fsck(blocks, silentProgress(), p -> told.add(p.path() + " " + p.detail()))) {
+            new Fsck(blocks, silentProgress(), p -> problems.add(p.path() + " " + p.detail()))) {
       FsckReport report = fsck.run("/", null, true);
       if (!report.clean()) {
-        throw new FailedException("fsck found " + report.counts() + ", first: " + told.getFirst());
+        throw new FailedException(
+            "fsck found " + report.counts() + ", first: " + problems.getFirst());
       }
       end(
           t,
@@ -345,21 +352,21 @@ final class Demo {
               + Sizes.human(report.verifiedBytes())
               + " read, clean");
     }
-    readBack(fs, truth, "read everything once more", "final");
+    readBack(fs, expected, "read everything once more", "final");
     t = begin("read the file that was written during the failover");
-    Path again = cluster.dir().resolve("again");
+    Path secondCopy = cluster.dir().resolve("again");
     try (Get get = new Get(new ClusterFiles(fs), new Tasks(1, _ -> {}), silentProgress())) {
-      get.copy(List.of("/demo/again"), LocalDestination.of(again.toString()), false);
+      get.copy(List.of("/demo/again"), LocalDestination.of(secondCopy.toString()), false);
     }
-    if (!Files.exists(again) || !DemoFiles.sha256(again).equals(truth.big)) {
+    if (!Files.exists(secondCopy) || !DemoFiles.sha256(secondCopy).equals(expected.big)) {
       throw new FailedException("/demo/again differs from its source");
     }
     end(t, "identical (SHA-256)");
   }
 
-  private long begin(String what) {
+  private long begin(String description) {
     step++;
-    terminal.out().printf("%3d. %-74s ", step, what);
+    terminal.out().printf("%3d. %-74s ", step, description);
     terminal.out().flush();
     lineOpen = true;
     return System.nanoTime();

@@ -90,10 +90,10 @@ final class DemoCluster {
         java.nio.file.Files.exists(directory.settings())
             ? ClusterSettings.load(directory.settings())
             : settings;
-    OutputStream nowhere = OutputStream.nullOutputStream();
-    PrintStream text = new PrintStream(nowhere, false, StandardCharsets.UTF_8);
+    OutputStream discard = OutputStream.nullOutputStream();
+    PrintStream text = new PrintStream(discard, false, StandardCharsets.UTF_8);
     Terminal silent =
-        new Terminal(System.in, text, Channels.newChannel(nowhere), text, false, false, Map.of());
+        new Terminal(System.in, text, Channels.newChannel(discard), text, false, false, Map.of());
     try (ClusterDirectory.Lock _ = directory.lock()) {
       new LocalCluster(directory, known, silent).start(true);
     }

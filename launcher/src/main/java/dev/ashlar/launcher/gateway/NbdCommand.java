@@ -117,7 +117,7 @@ public final class NbdCommand implements CliCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     var _ = in.operands(0, 0, "options only; the gateway serves all volumes");
     SocketAddress address = address(in);
-    String where = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
+    String endpoint = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
     long memory = memory(in);
     CacheMode cache = cache(in);
     HttpSettings http = HttpOption.read(in);
@@ -126,7 +126,7 @@ public final class NbdCommand implements CliCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(clientConfig(in, memory), CredentialsOption.load(in));
         Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
-      String process = "ashlar nbd at " + where + " (pid " + ProcessHandle.current().pid() + ")";
+      String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
       Credentials credentials = fs.credentials();
@@ -137,7 +137,7 @@ public final class NbdCommand implements CliCommand {
           in.has("read-only") || (credentials != null && credentials.identity().readOnly());
       VolumeExports exports = new VolumeExports(volumes, readOnly, memory, cache);
       Credentials tls = in.has("no-tls") ? null : fs.credentials();
-      NbdServer server = listen(address, where, exports, tls);
+      NbdServer server = listen(address, endpoint, exports, tls);
       if (monitor != null) {
         server.observe(monitor.metrics()::volume);
         monitor.addGateway(fs, Connection.config(in).masters());
@@ -146,8 +146,8 @@ public final class NbdCommand implements CliCommand {
       LOG.info(
           "Serving volumes at {}",
           in.has("socket")
-              ? scheme + "+unix:///NAME?socket=" + where
-              : scheme + "://" + where + "/NAME");
+              ? scheme + "+unix:///NAME?socket=" + endpoint
+              : scheme + "://" + endpoint + "/NAME");
       GarbageLimit.start(memory);
       ServerRunner.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
@@ -165,14 +165,14 @@ public final class NbdCommand implements CliCommand {
   }
 
   private static NbdServer listen(
-      SocketAddress address, String where, Exports exports, @Nullable Credentials credentials)
+      SocketAddress address, String endpoint, Exports exports, @Nullable Credentials credentials)
       throws FailedException {
     try {
       return NbdServer.start(address, exports, NbdServer.STALL_TIMEOUT, credentials);
     } catch (IOException e) {
       throw new FailedException(
           "Cannot listen on "
-              + where
+              + endpoint
               + ": "
               + Program.explain(e)
               + "; choose another --listen or --socket",

@@ -132,7 +132,8 @@ public final class EmbeddedCluster implements AutoCloseable {
   }
 
   private static AutoCloseable start(
-      LocalServers.Member m, boolean formed, boolean alone, Terminal terminal) throws IOException {
+      LocalServers.Member m, boolean formed, boolean onlyMaster, Terminal terminal)
+      throws IOException {
     List<String> arguments = m.arguments().subList(1, m.arguments().size());
     try {
       if (m.master()) {
@@ -141,7 +142,7 @@ public final class EmbeddedCluster implements AutoCloseable {
             RunningMaster.start(MasterCommand.config(a), MasterCommand.repackEvery(a)),
             START_TIMEOUT,
             formed,
-            alone);
+            onlyMaster);
       }
       ServerArguments a = arguments(new ChunkServerCommand(), arguments, terminal);
       return ChunkServer.start(
@@ -156,10 +157,11 @@ public final class EmbeddedCluster implements AutoCloseable {
    *
    * @param formed whether the start may continue in the background after the timeout; checking a
    *     large store takes minutes
-   * @param alone whether it is the only master, so that its failure ends the process
+   * @param onlyMaster whether it is the only master, so that its failure ends the process
    */
   static RunningMaster started(
-      RunningMaster master, Duration timeout, boolean formed, boolean alone) throws IOException {
+      RunningMaster master, Duration timeout, boolean formed, boolean onlyMaster)
+      throws IOException {
     boolean good = false;
     try {
       master.server().awaitStarted(timeout);
@@ -175,7 +177,7 @@ public final class EmbeddedCluster implements AutoCloseable {
               .server()
               .started()
               .whenComplete((_, failure) -> {
-                if (alone) {
+                if (onlyMaster) {
                   ServerRunner.haltIfFailed("The master", failure);
                 } else if (failure != null) {
                   LOG.error("A master did not start", failure);

@@ -28,7 +28,7 @@ public final class LocalCluster {
   private static final JavaCommand.Memory EMBEDDED_MEMORY = new JavaCommand.Memory(1024, 64, 1024);
 
   /** Chunk servers are started after this time even if a master does not listen yet. */
-  private static final Duration MASTERS_AHEAD = Duration.ofSeconds(5);
+  private static final Duration MASTER_LISTEN_TIMEOUT = Duration.ofSeconds(5);
 
   private final ClusterDirectory directory;
   private ClusterSettings settings;
@@ -217,20 +217,21 @@ public final class LocalCluster {
   }
 
   /** Starts the masters first: they take longest, and chunk servers cannot work without them. */
-  private void launch(List<LocalServers.Member> some, Map<String, Process> processes)
+  private void launch(List<LocalServers.Member> toStart, Map<String, Process> processes)
       throws IOException, InterruptedException {
-    List<LocalServers.Member> masters = some.stream().filter(LocalServers.Member::master).toList();
+    List<LocalServers.Member> masters =
+        toStart.stream().filter(LocalServers.Member::master).toList();
     start(masters, processes);
     Processes.awaitPorts(
         masters.stream().map(m -> m.ports().getFirst()).toList(),
-        MASTERS_AHEAD,
+        MASTER_LISTEN_TIMEOUT,
         () -> describeExited(processes));
-    start(some.stream().filter(m -> !m.master()).toList(), processes);
+    start(toStart.stream().filter(m -> !m.master()).toList(), processes);
   }
 
-  private void start(List<LocalServers.Member> some, Map<String, Process> processes)
+  private void start(List<LocalServers.Member> toStart, Map<String, Process> processes)
       throws IOException {
-    for (LocalServers.Member m : some) {
+    for (LocalServers.Member m : toStart) {
       Files.deleteIfExists(directory.pid(m.name()));
       processes.put(m.name(), Processes.start(members().process(m), directory.console(m.name())));
     }
@@ -339,8 +340,8 @@ public final class LocalCluster {
         + (settings.secure() ? ", mutual TLS" : "");
   }
 
-  private static String plural(int n, String what) {
-    return n + " " + what + (n == 1 ? "" : "s");
+  private static String plural(int n, String noun) {
+    return n + " " + noun + (n == 1 ? "" : "s");
   }
 
   private String dirFlag() {

@@ -44,14 +44,14 @@ public final class Readiness {
         AshlarFileSystem.connect(
             ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_DEADLINE),
             credentials)) {
-      int heldLooks = 0;
+      int heldPolls = 0;
       while (true) {
         String missing = poll(fs, settings, (System.nanoTime() - start) / 1_000_000);
         if (missing.isEmpty()) {
           return;
         }
-        heldLooks = missing.startsWith(HELD) ? heldLooks + 1 : 0;
-        if (heldLooks > MAX_HELD_POLLS) {
+        heldPolls = missing.startsWith(HELD) ? heldPolls + 1 : 0;
+        if (heldPolls > MAX_HELD_POLLS) {
           throw new FailedException(missing);
         }
         String ended = dead.get();

@@ -120,9 +120,9 @@ public final class UpCommand implements CliCommand {
       return new LocalCluster(directory, ClusterSettings.load(directory.settings()), in.terminal())
           .serveInBackground();
     }
-    ClusterSettings asked = requestedSettings(in);
+    ClusterSettings requested = requestedSettings(in);
     if (!Files.exists(directory.settings())) {
-      asked.check(); // before anything is created
+      requested.check(); // before anything is created
     }
     directory.create();
     LocalCluster cluster;
@@ -130,7 +130,7 @@ public final class UpCommand implements CliCommand {
     try (ClusterDirectory.Lock _ = directory.lock()) {
       boolean known = Files.exists(directory.settings());
       ClusterSettings settings =
-          known ? merged(ClusterSettings.load(directory.settings()), asked, in) : asked;
+          known ? merged(ClusterSettings.load(directory.settings()), requested, in) : requested;
       settings.check();
       if (!settings.secure() && !in.text(CredentialsOption.NAME, "").isEmpty()) {
         throw new UsageException("A local cluster creates its own credentials: use --secure");
@@ -170,51 +170,51 @@ public final class UpCommand implements CliCommand {
   }
 
   /** Applies the flags that may still change to the stored settings. */
-  private static ClusterSettings merged(ClusterSettings kept, ClusterSettings asked, Invocation in)
-      throws IOException {
-    requireUnchanged(in, "masters", kept.masters(), asked.masters());
-    requireUnchanged(in, "policy", kept.policy(), asked.policy());
-    requireUnchanged(in, "port", kept.port(), asked.port());
+  private static ClusterSettings merged(
+      ClusterSettings kept, ClusterSettings requested, Invocation in) throws IOException {
+    requireUnchanged(in, "masters", kept.masters(), requested.masters());
+    requireUnchanged(in, "policy", kept.policy(), requested.policy());
+    requireUnchanged(in, "port", kept.port(), requested.port());
     return new ClusterSettings(
         kept.masterNames(),
-        requireNotSmaller(in, "servers", kept.servers(), asked.servers()),
-        requireNotSmaller(in, "disks", kept.disks(), asked.disks()),
+        requireNotSmaller(in, "servers", kept.servers(), requested.servers()),
+        requireNotSmaller(in, "disks", kept.disks(), requested.disks()),
         kept.policy(),
         kept.port(),
         kept.processes() || in.has("processes"),
-        in.text("down-after") == null ? kept.downAfter() : asked.downAfter(),
-        asked.each().over(kept.each()),
+        in.text("down-after") == null ? kept.downAfter() : requested.downAfter(),
+        requested.each().over(kept.each()),
         kept.formed(),
-        kept.secure() || asked.secure(),
-        in.has(HttpOption.NAME) ? asked.http() : kept.http());
+        kept.secure() || requested.secure(),
+        in.has(HttpOption.NAME) ? requested.http() : kept.http());
   }
 
-  private static void requireUnchanged(Invocation in, String flag, Object kept, Object asked)
+  private static void requireUnchanged(Invocation in, String flag, Object kept, Object requested)
       throws FailedException {
-    if (in.text(flag) != null && !kept.equals(asked)) {
+    if (in.text(flag) != null && !kept.equals(requested)) {
       throw new FailedException(
           "This cluster was created with --"
               + flag
               + " "
               + kept
               + ", which cannot be changed to "
-              + asked
+              + requested
               + ": omit the option, or create a new cluster in another --dir");
     }
   }
 
-  private static int requireNotSmaller(Invocation in, String flag, int kept, int asked)
+  private static int requireNotSmaller(Invocation in, String flag, int kept, int requested)
       throws FailedException {
     @Nullable String given = in.text(flag);
-    if (given != null && asked < kept) {
+    if (given != null && requested < kept) {
       throw new FailedException(
           "This cluster has --"
               + flag
               + " "
               + kept
               + ", which can grow but not shrink to "
-              + asked);
+              + requested);
     }
-    return given == null ? kept : asked;
+    return given == null ? kept : requested;
   }
 }

@@ -26,38 +26,38 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
   private final Compactor restorer;
   private final BooleanSupplier proceed;
   private final BooleanSupplier hasNarrowData;
-  private final Duration every;
+  private final Duration interval;
   private long nextRoundNs;
   private long nextRestoreNs;
 
   /**
-   * @param every the pause between rounds
+   * @param interval the pause between rounds
    */
   public BackgroundCompaction(
       AshlarFileSystem files,
       BooleanSupplier proceed,
       BooleanSupplier hasNarrowData,
-      Duration every) {
+      Duration interval) {
     this.proceed = proceed;
     this.hasNarrowData = hasNarrowData;
-    this.every = every;
-    compactor = new Compactor(files, every.multipliedBy(SETTLED_AFTER));
-    restorer = new Compactor(files, every);
+    this.interval = interval;
+    compactor = new Compactor(files, interval.multipliedBy(SETTLED_AFTER));
+    restorer = new Compactor(files, interval);
     nextRestoreNs = System.nanoTime();
-    nextRoundNs = nextRestoreNs + every.minus(poll(every)).toNanos();
+    nextRoundNs = nextRestoreNs + interval.minus(poll(interval)).toNanos();
   }
 
-  public static Duration poll(Duration every) {
-    return every.compareTo(NARROW_POLL) < 0 ? every : NARROW_POLL;
+  public static Duration poll(Duration interval) {
+    return interval.compareTo(NARROW_POLL) < 0 ? interval : NARROW_POLL;
   }
 
   @Override
   public Duration run() {
     if (restoreFirst() && System.nanoTime() - nextRoundNs >= 0) {
       long skipped = round();
-      nextRoundNs = System.nanoTime() + every.multipliedBy(1 + skipped).toNanos();
+      nextRoundNs = System.nanoTime() + interval.multipliedBy(1 + skipped).toNanos();
     }
-    return poll(every);
+    return poll(interval);
   }
 
   /** Runs before each step of a round, so narrow data never waits for ordinary compaction. */
@@ -83,8 +83,8 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
   }
 
   /** Keeps an idle cluster from searching a long list of candidates again and again. */
-  static long roundsToSkip(int compacted, Duration took) {
-    return compacted > 0 ? 0 : Math.min(MAX_SKIPPED_ROUNDS, took.dividedBy(SEARCH_PER_ROUND));
+  static long roundsToSkip(int compacted, Duration elapsed) {
+    return compacted > 0 ? 0 : Math.min(MAX_SKIPPED_ROUNDS, elapsed.dividedBy(SEARCH_PER_ROUND));
   }
 
   /** Returns the number of rounds to skip. */

@@ -80,12 +80,12 @@ public final class LeaderTask implements AutoCloseable {
             .withMasterDeadline(Duration.ofSeconds(10));
     try (AshlarFileSystem files = AshlarFileSystem.connect(client, config.credentials())) {
       Rounds rounds = work.apply(files, () -> closed.getCount() > 0 && master.leads());
-      boolean leads = true;
-      while (leads) {
-        leads = pause(rounds.run()) && master.leads();
+      boolean isLeader = true;
+      while (isLeader) {
+        isLeader = pause(rounds.run()) && master.leads();
       }
     } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
-      // A bug or a lack of memory must not end the task for good.
+      // A bug or a lack of memory must not end the task permanently.
       if (closed.getCount() > 0) {
         LOG.error("The {} failed, will retry", name, e);
       }

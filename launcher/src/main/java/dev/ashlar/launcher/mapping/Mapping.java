@@ -55,8 +55,8 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
   }
 
   /**
-   * The same arguments lead to the same directory, but only on this machine: its name tells this
-   * mapping's gateway from those of other hosts. It is short enough to hold a Unix socket.
+   * The same arguments lead to the same directory, but only on this machine: its name distinguishes
+   * this mapping's gateway from those of other hosts. It is short enough to hold a Unix socket.
    */
   static Path directory(Path root, String cluster, String volume, boolean readOnly)
       throws IOException {

@@ -87,12 +87,12 @@ public record PidFile(Path file) {
   }
 
   private boolean isOurs(ProcessHandle process) throws IOException {
-    String noted = Files.exists(start()) ? Files.readString(start()) : "";
-    if (!noted.isEmpty() && !noted.equals(started(process.pid()))) {
+    String recorded = Files.exists(start()) ? Files.readString(start()) : "";
+    if (!recorded.isEmpty() && !recorded.equals(started(process.pid()))) {
       return false;
     }
     Optional<Instant> started = process.info().startInstant();
-    if (noted.isEmpty()
+    if (recorded.isEmpty()
         && started.isPresent()
         && Files.exists(file)
         && started.get().toEpochMilli() > Files.getLastModifiedTime(file).toMillis() + SLACK_MS) {

@@ -125,21 +125,21 @@ public final class ChunkServerCommand implements CliCommand {
     ServerArguments a = ServerArguments.of(in, options());
     ChunkServerConfig config = config(a);
     Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
-    String what = "Chunk server " + config.name();
+    String description = "Chunk server " + config.name();
     HttpSettings http =
         HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
     return ServerRunner.serve(
         a,
-        what,
+        description,
         () ->
             HttpOption.serve(
-                http, credentials, monitor -> start(config, credentials, what, monitor)));
+                http, credentials, monitor -> start(config, credentials, description, monitor)));
   }
 
   private static AutoCloseable start(
       ChunkServerConfig config,
       @Nullable Credentials credentials,
-      String what,
+      String description,
       @Nullable Monitor monitor)
       throws IOException {
     try {
@@ -150,7 +150,7 @@ public final class ChunkServerCommand implements CliCommand {
       return server;
     } catch (IOException e) {
       throw ServerRunner.explainBindFailure(
-          what, config.bind().getHostString() + ":" + config.bind().getPort(), e);
+          description, config.bind().getHostString() + ":" + config.bind().getPort(), e);
     }
   }
 

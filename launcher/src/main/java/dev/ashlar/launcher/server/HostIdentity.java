@@ -15,7 +15,7 @@ final class HostIdentity {
    * The host name and a hash of the machine id. Neither is unique alone: installers reuse names,
    * and cloned images share the id.
    *
-   * @param fallback used if the system does not tell its name
+   * @param fallback used if the system reports no host name
    */
   static String detect(String fallback) {
     String name = read("/proc/sys/kernel/hostname");

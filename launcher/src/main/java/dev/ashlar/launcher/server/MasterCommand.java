@@ -174,17 +174,19 @@ public final class MasterCommand implements CliCommand {
     MasterConfig config = config(a);
     Duration repackEvery = repackEvery(a);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
-    String what = "Master " + config.name();
+    String description = "Master " + config.name();
     return ServerRunner.serve(
         a,
-        what,
+        description,
         () ->
             HttpOption.serve(
-                http, config.credentials(), monitor -> start(config, repackEvery, what, monitor)));
+                http,
+                config.credentials(),
+                monitor -> start(config, repackEvery, description, monitor)));
   }
 
   private static RunningMaster start(
-      MasterConfig config, Duration repackEvery, String what, @Nullable Monitor monitor)
+      MasterConfig config, Duration repackEvery, String description, @Nullable Monitor monitor)
       throws IOException {
     RunningMaster master = RunningMaster.start(config, repackEvery);
     if (monitor != null) {
@@ -194,16 +196,16 @@ public final class MasterCommand implements CliCommand {
         master
             .server()
             .started()
-            .whenComplete((_, failure) -> ServerRunner.haltIfFailed(what, failure));
+            .whenComplete((_, failure) -> ServerRunner.haltIfFailed(description, failure));
     return master;
   }
 
   public static Duration repackEvery(ServerArguments a) throws UsageException {
-    Duration every = a.duration("repack-every", Duration.ofMinutes(1));
-    if (every.compareTo(Duration.ofSeconds(1)) < 0) {
+    Duration interval = a.duration("repack-every", Duration.ofMinutes(1));
+    if (interval.compareTo(Duration.ofSeconds(1)) < 0) {
       throw a.required("repack-every").error("must be 1s or longer");
     }
-    return every;
+    return interval;
   }
 
   public static MasterConfig config(ServerArguments a) throws UsageException {

@@ -165,16 +165,16 @@ public final class ServerArguments {
   /**
    * @param parser reports bad input with an IllegalArgumentException
    */
-  <T> T value(String key, T otherwise, Function<String, T> parser, Function<T, String> printer)
+  <T> T value(String key, T defaultValue, Function<String, T> parser, Function<T, String> printer)
       throws UsageException {
     Setting setting = optional(key);
-    T value = setting == null ? otherwise : setting.parse(parser);
+    T value = setting == null ? defaultValue : setting.parse(parser);
     show(key, printer.apply(value));
     return value;
   }
 
-  String text(String key, String otherwise) throws UsageException {
-    return value(key, otherwise, text -> text, text -> text);
+  String text(String key, String defaultValue) throws UsageException {
+    return value(key, defaultValue, text -> text, text -> text);
   }
 
   /** A flag without a value; in the file true, yes, on or 1, or their opposites. */
@@ -193,20 +193,22 @@ public final class ServerArguments {
     };
   }
 
-  int integer(String key, int otherwise, int min, int max) throws UsageException {
+  int integer(String key, int defaultValue, int min, int max) throws UsageException {
     Setting setting = optional(key);
     int value =
-        setting == null ? otherwise : Invocation.integer(setting.where(), setting.text(), min, max);
+        setting == null
+            ? defaultValue
+            : Invocation.integer(setting.where(), setting.text(), min, max);
     show(key, Integer.toString(value));
     return value;
   }
 
-  Duration duration(String key, Duration otherwise) throws UsageException {
-    return value(key, otherwise, Durations::parse, Durations::exact);
+  Duration duration(String key, Duration defaultValue) throws UsageException {
+    return value(key, defaultValue, Durations::parse, Durations::exact);
   }
 
-  long size(String key, long otherwise) throws UsageException {
-    return value(key, otherwise, Sizes::parse, Sizes::exact);
+  long size(String key, long defaultValue) throws UsageException {
+    return value(key, defaultValue, Sizes::parse, Sizes::exact);
   }
 
   /** A required HOST:PORT whose host can be resolved. */

@@ -29,7 +29,7 @@ public final class ServerRunner {
   private ServerRunner() {}
 
   /** Sets up the log and the pid file, then runs the server. */
-  static int serve(ServerArguments arguments, String what, Start start)
+  static int serve(ServerArguments arguments, String description, Start start)
       throws UsageException, IOException, InterruptedException {
     Path log = arguments.path(ServerArguments.LOG);
     Path pid = arguments.path(ServerArguments.PID_FILE);
@@ -43,15 +43,15 @@ public final class ServerRunner {
       Logs.toFile(log, LOG_BYTES);
     }
 
-    return serve(what, pid == null ? null : new PidFile(pid), start);
+    return serve(description, pid == null ? null : new PidFile(pid), start);
   }
 
-  private static int serve(String what, @Nullable PidFile pid, Start start)
+  private static int serve(String description, @Nullable PidFile pid, Start start)
       throws IOException, InterruptedException {
     if (pid != null) {
       if (pid.process().isPresent() && pid.process().get().pid() != ProcessHandle.current().pid()) {
         throw new FailedException(
-            what
+            description
                 + " is already running as process "
                 + pid.process().get().pid()
                 + ", according to "
@@ -65,14 +65,14 @@ public final class ServerRunner {
     try {
       server = start.start();
     } catch (IOException | InterruptedException | RuntimeException e) {
-      LOG.error("{} cannot start", what, e);
+      LOG.error("{} cannot start", description, e);
       if (pid != null) {
         pid.release();
       }
       throw e;
     }
     untilStopped(() -> {
-      LOG.info("{} is stopping", what);
+      LOG.info("{} is stopping", description);
       server.close();
       if (pid != null) {
         pid.release();
@@ -92,9 +92,9 @@ public final class ServerRunner {
   }
 
   /** Halts the process if a background start-up has failed. */
-  public static void haltIfFailed(String what, @Nullable Throwable failure) {
+  public static void haltIfFailed(String description, @Nullable Throwable failure) {
     if (failure != null && !ShutdownHook.running()) {
-      LOG.error("{} cannot start", what, failure);
+      LOG.error("{} cannot start", description, failure);
       System.err.println("ashlar: " + Program.explain(failure));
       System.err.flush();
       Runtime.getRuntime().halt(ExitCode.FAILED);
@@ -102,11 +102,11 @@ public final class ServerRunner {
   }
 
   /** Replaces a bind failure with a message that names the address. */
-  static IOException explainBindFailure(String what, String address, IOException e) {
+  static IOException explainBindFailure(String description, String address, IOException e) {
     for (Throwable t = e; t != null; t = t.getCause()) {
       if (t instanceof BindException) {
         return new FailedException(
-            what
+            description
                 + " cannot listen on "
                 + address
                 + ": the port is in use or the address does not belong to this machine",

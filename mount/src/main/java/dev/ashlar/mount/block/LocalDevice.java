@@ -56,7 +56,7 @@ public record LocalDevice(Driver driver, int index) {
     return Path.of("/dev/" + driver + index);
   }
 
-  /** Says how the device or one of its partitions is in use, as the end of a sentence. */
+  /** Describes how the device or one of its partitions is in use, as a sentence fragment. */
   public Optional<String> usage() {
     Pattern node = Pattern.compile(path() + "(p\\d+)?");
     for (String line : read(Path.of("/proc/self/mounts")).lines().toList()) {

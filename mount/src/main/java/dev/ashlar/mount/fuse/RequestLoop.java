@@ -105,12 +105,12 @@ final class RequestLoop {
     }
   }
 
-  private void handOff(FuseRequest request, Runnable afterwards) {
+  private void handOff(FuseRequest request, Runnable onDone) {
     FuseRequest copy = request.copy();
     ByteBuffer out = FuseDevice.message(copy.replyBytes());
     threads.execute(() -> {
       answer(copy, out);
-      afterwards.run();
+      onDone.run();
     });
   }
 

@@ -37,8 +37,8 @@ public final class Errno extends RuntimeException {
   /**
    * @param number positive, as in errno.h
    */
-  public Errno(int number, String what) {
-    super(what + ": error " + number, null, false, false);
+  public Errno(int number, String message) {
+    super(message + ": error " + number, null, false, false);
     this.number = number;
   }
 

@@ -38,7 +38,7 @@ final class Fusermount {
       Libc.call(
           "socketpair",
           errno -> (int) SOCKETPAIR.invokeExact(errno, AF_UNIX, SOCK_STREAM, 0, pair));
-      int ours = pair.getAtIndex(JAVA_INT, 0);
+      int parentSocket = pair.getAtIndex(JAVA_INT, 0);
       try {
         int pid =
             spawn(
@@ -49,7 +49,7 @@ final class Fusermount {
                 options.forFusermount(),
                 "--",
                 target.toString());
-        int fd = receiveDescriptor(arena, ours);
+        int fd = receiveDescriptor(arena, parentSocket);
         Libc.call("waitpid", errno -> (int) WAITPID.invokeExact(errno, pid, MemorySegment.NULL, 0));
         if (fd < 0) {
           throw new IOException(
@@ -57,7 +57,7 @@ final class Fusermount {
         }
         return fd;
       } finally {
-        Libc.close(ours);
+        Libc.close(parentSocket);
       }
     }
   }

@@ -83,7 +83,7 @@ public final class Libc {
     long run(MemorySegment errno) throws Throwable;
   }
 
-  static long call(String what, Call call) {
+  static long call(String function, Call call) {
     MemorySegment errno = ERRNO.get();
     long result;
     try {
@@ -91,10 +91,10 @@ public final class Libc {
     } catch (RuntimeException | Error e) {
       throw e;
     } catch (Throwable e) {
-      throw new IllegalStateException("Cannot call " + what, e);
+      throw new IllegalStateException("Cannot call " + function, e);
     }
     if (result < 0) {
-      throw new Errno(errno.get(JAVA_INT, 0), what);
+      throw new Errno(errno.get(JAVA_INT, 0), function);
     }
     return result;
   }
@@ -103,10 +103,10 @@ public final class Libc {
     long run(MemorySegment errno, MemorySegment path) throws Throwable;
   }
 
-  private static void call(String what, Path path, PathCall call) {
+  private static void call(String function, Path path, PathCall call) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = text(arena, path.toString());
-      call(what, errno -> call.run(errno, text));
+      call(function, errno -> call.run(errno, text));
     }
   }
 
