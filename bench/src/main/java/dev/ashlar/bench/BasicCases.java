@@ -37,13 +37,13 @@ final class BasicCases {
   private static final int LIST_SIZE = 500;
 
   /** Without a warm-up, the healthy reads, which run first, would seem slower than they are. */
-  private static final int WARMING_GETS = 10;
+  private static final int WARM_UP_GETS = 10;
 
   private final Settings settings;
   private final BenchCluster cluster;
   private final Consumer<Result> out;
   private final Path source;
-  private boolean hasBig;
+  private boolean hasLargeFile;
 
   BasicCases(Settings settings, BenchCluster cluster, Consumer<Result> out, Path source) {
     this.settings = settings;
@@ -142,11 +142,11 @@ final class BasicCases {
 
   /** Stores the large file once, and returns its name in the root directory. */
   String ensureLargeFile() throws IOException {
-    if (!hasBig) { // a replaced file's deletion would distort the next measurement
+    if (!hasLargeFile) { // a replaced file's deletion would distort the next measurement
       try (AshlarFileSystem files = connect()) {
         putOnce(files, "big", settings.bytes(), new TransferMeter());
       }
-      hasBig = true;
+      hasLargeFile = true;
     }
     return "big";
   }
@@ -266,13 +266,13 @@ final class BasicCases {
   }
 
   private Result perOperation(
-      String name, Times times, String what, ResourceUsage own, ResourceUsage servers)
+      String name, Times times, String operation, ResourceUsage own, ResourceUsage servers)
       throws IOException {
     return clusterUsage()
         .since(servers)
         .addPerOperation(
             times.into(Result.of(name)),
-            what,
+            operation,
             times.count(),
             ResourceUsage.ofCurrentProcess().since(own));
   }
@@ -288,9 +288,9 @@ final class BasicCases {
 
   static void getSmall(AshlarFileSystem files, String path, byte[] content) throws IOException {
     try (FileReader reader = files.reader(path)) {
-      byte[] got = new byte[content.length];
-      reader.read(0, ByteBuffer.wrap(got));
-      if (!Arrays.equals(content, got)) {
+      byte[] actual = new byte[content.length];
+      reader.read(0, ByteBuffer.wrap(actual));
+      if (!Arrays.equals(content, actual)) {
         throw new IOException(path + " has other bytes than were written");
       }
     }
@@ -346,7 +346,7 @@ final class BasicCases {
           putOnce(
               files, "chunk", Math.min(settings.bytes(), policy.chunkBytes()), new TransferMeter());
       List<String> servers = serversOf(files, chunk);
-      for (int i = 0; i < WARMING_GETS; i++) {
+      for (int i = 0; i < WARM_UP_GETS; i++) {
         getLarge(files, "/big", new TransferMeter());
       }
       for (int lost = 0; lost <= Math.min(3, Math.min(policy.k(), policy.m())); lost++) {

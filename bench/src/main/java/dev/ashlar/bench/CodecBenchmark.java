@@ -84,9 +84,9 @@ public class CodecBenchmark {
   private MemorySegment[] data;
   private MemorySegment[] parity;
   private boolean[] lostOne;
-  private boolean[] lostMost;
-  private final int[] one = {0};
-  private int[] most;
+  private boolean[] lostMax;
+  private final int[] oneIndex = {0};
+  private int[] maxIndexes;
   private ByteBuffer[] buffers;
   private final CRC32C crc = new CRC32C();
 
@@ -112,12 +112,12 @@ public class CodecBenchmark {
     parity = Arrays.copyOfRange(shards, k, k + m);
     lostOne = new boolean[k + m];
     Arrays.fill(lostOne, 1, k + m, true);
-    lostMost = new boolean[k + m];
-    Arrays.fill(lostMost, m, k + m, true);
-    most = IntStream.range(0, m).toArray();
+    lostMax = new boolean[k + m];
+    Arrays.fill(lostMax, m, k + m, true);
+    maxIndexes = IntStream.range(0, m).toArray();
     erasure.encode(data, parity, cell);
-    erasure.reconstruct(shards, lostOne, one, cell);
-    erasure.reconstruct(shards, lostMost, most, cell);
+    erasure.reconstruct(shards, lostOne, oneIndex, cell);
+    erasure.reconstruct(shards, lostMax, maxIndexes, cell);
     awaitWarm();
   }
 
@@ -164,14 +164,14 @@ public class CodecBenchmark {
   /** A degraded read: one data shard from the others. */
   @Benchmark
   public void rebuildOne(Coded coded) {
-    erasure.reconstruct(shards, lostOne, one, cell);
+    erasure.reconstruct(shards, lostOne, oneIndex, cell);
     count(coded);
   }
 
   /** Reconstructs m data shards, the maximum that may be lost. */
   @Benchmark
   public void rebuildMost(Coded coded) {
-    erasure.reconstruct(shards, lostMost, most, cell);
+    erasure.reconstruct(shards, lostMax, maxIndexes, cell);
     count(coded);
   }
 

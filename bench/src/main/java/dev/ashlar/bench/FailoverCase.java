@@ -87,10 +87,10 @@ final class FailoverCase {
     }
   }
 
-  private static void await(CountDownLatch latch, String otherwise) throws IOException {
+  private static void await(CountDownLatch latch, String timeoutMessage) throws IOException {
     try {
       if (!latch.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        throw new IOException(otherwise + " within " + TIMEOUT_SECONDS + " s");
+        throw new IOException(timeoutMessage + " within " + TIMEOUT_SECONDS + " s");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -197,9 +197,9 @@ final class MachineCase {
       listening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       for (int i = 0; i < threads; i++) {
         connections.add(SocketChannel.open(listening.getLocalAddress()));
-        SocketChannel asked = listening.accept();
-        connections.add(asked);
-        var _ = Thread.ofPlatform().name("machine-echo-" + i).daemon().start(() -> echo(asked));
+        SocketChannel accepted = listening.accept();
+        connections.add(accepted);
+        var _ = Thread.ofPlatform().name("machine-echo-" + i).daemon().start(() -> echo(accepted));
       }
       AtomicInteger next = new AtomicInteger();
       ThreadLocal<SocketChannel> own =
@@ -229,12 +229,12 @@ final class MachineCase {
     }
   }
 
-  private static void echo(SocketChannel asked) {
+  private static void echo(SocketChannel accepted) {
     ByteBuffer question = ByteBuffer.allocateDirect(REQUEST_BYTES);
     try {
-      while (asked.read(question) >= 0) {
+      while (accepted.read(question) >= 0) {
         if (!question.hasRemaining()) {
-          asked.write(question.flip());
+          accepted.write(question.flip());
           question.clear();
         }
       }

@@ -106,9 +106,9 @@ public final class Main {
     return options.addOption(null, "json", false, "").addOption(null, "no-fsck", false, "");
   }
 
-  private static int number(CommandLine line, String name, int otherwise) throws ParseException {
+  private static int number(CommandLine line, String name, int defaultValue) throws ParseException {
     try {
-      int value = Integer.parseInt(line.getOptionValue(name, "" + otherwise));
+      int value = Integer.parseInt(line.getOptionValue(name, "" + defaultValue));
       if (value > 0) {
         return value;
       }
@@ -137,9 +137,9 @@ public final class Main {
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       boolean scale = cases.equals(List.of(SCALE));
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
-      boolean alone = scale || metrics || cases.equals(List.of(TlsCase.NAME));
+      boolean standalone = scale || metrics || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
-        if (!alone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
+        if (!standalone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
               "Unknown case '"
                   + c

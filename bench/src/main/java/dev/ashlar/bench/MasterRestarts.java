@@ -87,15 +87,15 @@ record MasterRestarts(Settings settings, BenchCluster cluster, AshlarFileSystem 
     if (Files.exists(boot)) {
       Files.writeString(boot, "another boot"); // releases up to 0.3.0
     }
-    Path promises = master.resolve("promises");
-    byte[] bytes = Files.readAllBytes(promises);
+    Path acknowledgementFile = master.resolve("promises");
+    byte[] bytes = Files.readAllBytes(acknowledgementFile);
     for (int slot : SLOTS) {
       if (ByteBuffer.wrap(bytes).getInt(slot + CRC_AT) == crc(bytes, slot)) {
         Arrays.fill(bytes, slot + BOOT_AT, slot + BOOT_AT + BOOT_BYTES, (byte) '0');
         ByteBuffer.wrap(bytes).putInt(slot + CRC_AT, crc(bytes, slot));
       }
     }
-    Files.write(promises, bytes);
+    Files.write(acknowledgementFile, bytes);
     cluster.sync();
     cluster.execute(
         List.of(
@@ -112,9 +112,9 @@ record MasterRestarts(Settings settings, BenchCluster cluster, AshlarFileSystem 
             ";"));
   }
 
-  private static int crc(byte[] promises, int slot) {
+  private static int crc(byte[] content, int slot) {
     CRC32C crc = new CRC32C();
-    crc.update(promises, slot, CRC_AT);
+    crc.update(content, slot, CRC_AT);
     return (int) crc.getValue();
   }
 }

@@ -80,10 +80,10 @@ final class MetricsCase {
         int turnsBefore = turns;
         scrape(http);
         loadForOneInterval(clients);
-        Cpu without = Cpu.of(off).since(offBefore);
-        Cpu with = Cpu.of(on).since(onBefore);
+        Cpu cpuWithout = Cpu.of(off).since(offBefore);
+        Cpu cpuWith = Cpu.of(on).since(onBefore);
         out.accept(
-            result("metrics, interval " + i, without, with)
+            result("metrics, interval " + i, cpuWithout, cpuWith)
                 .with("files", (turns - turnsBefore) * FILES_PER_TURN));
       }
       out.accept(

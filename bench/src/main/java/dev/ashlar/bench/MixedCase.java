@@ -105,9 +105,9 @@ final class MixedCase {
 
   private void get(AshlarFileSystem files, String path, int bytes) throws IOException {
     try (FileReader reader = files.reader(path)) {
-      byte[] got = new byte[bytes];
-      reader.read(0, ByteBuffer.wrap(got));
-      if (!Arrays.equals(got, 0, bytes, content, 0, bytes)) {
+      byte[] actual = new byte[bytes];
+      reader.read(0, ByteBuffer.wrap(actual));
+      if (!Arrays.equals(actual, 0, bytes, content, 0, bytes)) {
         throw new IOException(path + " has other bytes than were written");
       }
     }

@@ -97,7 +97,7 @@ final class RebuildCase {
 
   private void rebuildDuringGets(AshlarFileSystem files, boolean needsNewDisk) throws IOException {
     getRate(files);
-    double undisturbed = getRate(files);
+    double baselineRate = getRate(files);
     poll(files);
     long rebuiltBefore = rebuiltBytes;
     loseFullestDisk(files, needsNewDisk);
@@ -111,8 +111,8 @@ final class RebuildCase {
     out.accept(
         Result.of("get during a rebuild")
             .with("MB/s", rate)
-            .with("undisturbed-MB/s", undisturbed)
-            .with("ratio", rate / undisturbed)
+            .with("undisturbed-MB/s", baselineRate)
+            .with("ratio", rate / baselineRate)
             .with("rebuild-MB/s", bytes / 1e6 / seconds)
             .with("s", seconds));
   }
@@ -165,23 +165,23 @@ final class RebuildCase {
   }
 
   /** Returns the bytes rebuilt. */
-  private long awaitRebuild(AshlarFileSystem files, long rebuiltBefore, Activity meanwhile)
+  private long awaitRebuild(AshlarFileSystem files, long rebuiltBefore, Activity activity)
       throws IOException {
     Predicate<ClusterStatus> complete =
         s ->
             rebuiltBytes > rebuiltBefore
                 && s.redundancy().missingBlocks() == 0
                 && s.redundancy().whole() == s.redundancy().chunks();
-    await(files, complete, meanwhile);
+    await(files, complete, activity);
     return rebuiltBytes - rebuiltBefore;
   }
 
   private ClusterStatus await(
-      AshlarFileSystem files, Predicate<ClusterStatus> condition, Activity meanwhile)
+      AshlarFileSystem files, Predicate<ClusterStatus> condition, Activity activity)
       throws IOException {
     long startNs = System.nanoTime();
     while (System.nanoTime() - startNs < TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
-      meanwhile.run();
+      activity.run();
       ClusterStatus status = poll(files);
       if (condition.test(status)) {
         return status;

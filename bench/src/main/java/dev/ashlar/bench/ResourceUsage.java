@@ -75,17 +75,17 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
             pid,
             new Sample(
                 (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND,
-                number(Files.readAllLines(proc.resolve("status")), "VmRSS:") << 10,
-                number(Files.readAllLines(proc.resolve("smaps_rollup")), "Pss:") << 10));
+                fieldValue(Files.readAllLines(proc.resolve("status")), "VmRSS:") << 10,
+                fieldValue(Files.readAllLines(proc.resolve("smaps_rollup")), "Pss:") << 10));
       } catch (IOException e) {
         // Killed on purpose, or the case failed anyway.
         System.err.println("Process " + pid + " is gone: its usage is not counted");
       }
     }
-    return new ResourceUsage(processes, loopback(), Disk.of(dir));
+    return new ResourceUsage(processes, loopbackBytes(), Disk.of(dir));
   }
 
-  private static long loopback() {
+  private static long loopbackBytes() {
     try {
       for (String line : Files.readAllLines(Path.of("/proc/net/dev"))) {
         String[] fields = line.strip().split("[ :]+", 3);
@@ -115,10 +115,11 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
   ResourceUsage since(ResourceUsage before) {
     Map<Long, Sample> used = new HashMap<>();
     processes.forEach((pid, now) -> {
-      Sample then = before.processes.getOrDefault(pid, new Sample(0, 0, 0));
+      Sample previous = before.processes.getOrDefault(pid, new Sample(0, 0, 0));
       used.put(
           pid,
-          new Sample(now.cpuSeconds - then.cpuSeconds, now.residentBytes, now.proportionalBytes));
+          new Sample(
+              now.cpuSeconds - previous.cpuSeconds, now.residentBytes, now.proportionalBytes));
     });
     return new ResourceUsage(used, wireBytes - before.wireBytes, disk.since(before.disk));
   }
@@ -131,20 +132,20 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
   /**
    * Adds the average cost per operation, of these processes and the client together, to a result.
    *
-   * @param what names the operation in the figures
+   * @param operation names the operation in the figures
    */
-  Result addPerOperation(Result r, String what, int count, ResourceUsage client) {
-    return addPerOperation(r, what, count, client.cpuSeconds());
+  Result addPerOperation(Result r, String operation, int count, ResourceUsage client) {
+    return addPerOperation(r, operation, count, client.cpuSeconds());
   }
 
-  Result addPerOperation(Result r, String what, int count, double clientCpuSeconds) {
-    return r.with("cpu-ms/" + what, (cpuSeconds() + clientCpuSeconds) * 1000 / count)
-        .with("wire-KiB/" + what, wireBytes / 1024.0 / count)
-        .with("written-KiB/" + what, disk.writtenBytes / 1024.0 / count)
-        .with("flushes/" + what, (double) disk.flushes / count);
+  Result addPerOperation(Result r, String operation, int count, double clientCpuSeconds) {
+    return r.with("cpu-ms/" + operation, (cpuSeconds() + clientCpuSeconds) * 1000 / count)
+        .with("wire-KiB/" + operation, wireBytes / 1024.0 / count)
+        .with("written-KiB/" + operation, disk.writtenBytes / 1024.0 / count)
+        .with("flushes/" + operation, (double) disk.flushes / count);
   }
 
-  private static long number(List<String> lines, String name) {
+  private static long fieldValue(List<String> lines, String name) {
     for (String line : lines) {
       if (line.startsWith(name)) {
         return Long.parseLong(line.substring(name.length()).replace("kB", "").strip());
@@ -155,7 +156,7 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
 
   /** Resident memory without mapped files, which the kernel can drop. */
   static double anonymousMib(long pid) throws IOException {
-    return number(Files.readAllLines(Path.of("/proc/" + pid + "/status")), "RssAnon:") / 1024.0;
+    return fieldValue(Files.readAllLines(Path.of("/proc/" + pid + "/status")), "RssAnon:") / 1024.0;
   }
 
   static double peakResidentMib(long pid) throws IOException {

@@ -23,13 +23,13 @@ final class TlsCase {
       List<Result> plain = measure(settings, false, source, out);
       List<Result> secure = measure(settings, true, source, out);
       for (String name : plain.stream().map(Result::name).distinct().toList()) {
-        double without = medianRate(plain, name);
-        double with = medianRate(secure, name);
+        double plainRate = medianRate(plain, name);
+        double secureRate = medianRate(secure, name);
         out.accept(
             Result.of(name)
-                .with("plain-MB/s", without)
-                .with("tls-MB/s", with)
-                .with("kept-%", 100 * with / without));
+                .with("plain-MB/s", plainRate)
+                .with("tls-MB/s", secureRate)
+                .with("kept-%", 100 * secureRate / plainRate));
       }
     } finally {
       Files.deleteIfExists(source);

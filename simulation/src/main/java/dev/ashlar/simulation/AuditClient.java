@@ -53,11 +53,11 @@ final class AuditClient {
 
   /** Runs a job while simulated time advances. Returns null if it fails or times out. */
   @SuppressWarnings("unchecked")
-  <T> @Nullable T runJob(Job<T> what, long limitNs) {
+  <T> @Nullable T runJob(Job<T> check, long limitNs) {
     long until = scheduler.nowNs() + limitNs;
     done = false;
     result = null;
-    job = what;
+    job = check;
     while (!done && scheduler.nowNs() < until) {
       scheduler.runUntil(scheduler.nowNs() + STEP_NS);
     }

@@ -62,8 +62,8 @@ final class BlockCensus {
   BlockCensus(List<ServerMachine> servers, Set<Chunk> chunks) {
     chunks.forEach(chunk -> copies.put(chunk, new ArrayList<>()));
     for (ServerMachine server : servers) {
-      for (ServerMachine.DiskSlot bay : server.bays()) {
-        BlockStore store = bay.store();
+      for (ServerMachine.DiskSlot slot : server.slots()) {
+        BlockStore store = slot.store();
         if (store != null) {
           count(new Disk(store.diskId(), server.name(), server.host().domain()), store);
         }

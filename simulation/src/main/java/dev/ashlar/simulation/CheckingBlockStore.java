@@ -121,17 +121,17 @@ final class CheckingBlockStore implements BlockStore {
   }
 
   /** Fails the simulation if an operation is acknowledged as durable after a failed sync. */
-  private <T> CompletableFuture<T> durable(String what, CompletableFuture<T> outcome) {
+  private <T> CompletableFuture<T> durable(String operation, CompletableFuture<T> outcome) {
     return outcome.thenApply(t -> {
       if (syncFailed.getAsBoolean()) {
-        throw violation(what + " is called durable though a sync of its disk was refused");
+        throw violation(operation + " is called durable though a sync of its disk was refused");
       }
       return t;
     });
   }
 
-  private Violation violation(String what) {
-    Violation v = new Violation(machine.name() + ": " + what);
+  private Violation violation(String operation) {
+    Violation v = new Violation(machine.name() + ": " + operation);
     machine.scheduler().fail(v);
     return v;
   }
@@ -300,8 +300,8 @@ final class CheckingBlockStore implements BlockStore {
   }
 
   @Override
-  public Part blocksOf(long group, long from, int most) throws AshlarException {
-    return store.blocksOf(group, from, most);
+  public Part blocksOf(long group, long from, int maxBlocks) throws AshlarException {
+    return store.blocksOf(group, from, maxBlocks);
   }
 
   @Override

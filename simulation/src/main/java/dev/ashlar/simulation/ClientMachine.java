@@ -11,10 +11,10 @@ import java.util.function.BiConsumer;
 final class ClientMachine extends Machine {
   private final ClientConfig config;
   private final SimNetwork network;
-  private final List<BiConsumer<AshlarFileSystem, SimWorld>> works;
+  private final List<BiConsumer<AshlarFileSystem, SimWorld>> workloads;
 
   /**
-   * @param works the workloads that each process of this machine runs, one thread each
+   * @param workloads the workloads that each process of this machine runs, one thread each
    */
   ClientMachine(
       String name,
@@ -22,11 +22,11 @@ final class ClientMachine extends Machine {
       Scheduler scheduler,
       SimNetwork network,
       Random random,
-      List<BiConsumer<AshlarFileSystem, SimWorld>> works) {
+      List<BiConsumer<AshlarFileSystem, SimWorld>> workloads) {
     super(name, scheduler, random);
     this.config = config;
     this.network = network;
-    this.works = works;
+    this.workloads = workloads;
   }
 
   @Override
@@ -37,7 +37,7 @@ final class ClientMachine extends Machine {
           try {
             SimSender sender = new SimSender(network, world);
             AshlarFileSystem fs = AshlarFileSystem.connect(config, world, sender, sender);
-            works.forEach(w -> world.startLight("work", () -> w.accept(fs, world)));
+            workloads.forEach(w -> world.startLight("work", () -> w.accept(fs, world)));
           } catch (AshlarException e) {
             throw new IllegalStateException(e);
           }

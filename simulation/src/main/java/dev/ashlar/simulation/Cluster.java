@@ -50,9 +50,9 @@ final class Cluster {
   private final SimNetwork network;
 
   /** The disks that had a damaging fault injected, and so may fail. */
-  private final Set<Long> harmed = new HashSet<>();
+  private final Set<Long> damagedDisks = new HashSet<>();
 
-  private final ReplicationChecker agreement = new ReplicationChecker(harmed);
+  private final ReplicationChecker agreement = new ReplicationChecker(damagedDisks);
   private final List<Machine> machines = new ArrayList<>();
   private final List<MasterMachine> masters = new ArrayList<>();
   private final List<ServerMachine> servers = new ArrayList<>();
@@ -256,13 +256,13 @@ final class Cluster {
     scheduler.trace().note(scheduler.nowNs(), "FAULT " + f);
     Machine m = machines.get(f.target());
     // Damage only one disk of a server per round: the others may hold blocks of the same chunk.
-    ServerMachine.@Nullable DiskSlot bay =
+    ServerMachine.@Nullable DiskSlot slot =
         m instanceof ServerMachine s
-            ? s.bays().get(f.round() % s.host().capacities().size())
+            ? s.slots().get(f.round() % s.host().capacities().size())
             : null;
-    SimDisk.Faults disk = bay == null ? new SimDisk.Faults() : bay.disk().faults();
-    if (bay != null && f.kind().damage()) {
-      harmed.add(bay.disk().disk());
+    SimDisk.Faults disk = slot == null ? new SimDisk.Faults() : slot.disk().faults();
+    if (slot != null && f.kind().damage()) {
+      damagedDisks.add(slot.disk().disk());
     }
     switch (f.kind()) {
       case KILL -> m.crash(false, f.forNs());
@@ -347,15 +347,15 @@ final class Cluster {
         scheduler.after(f.forNs(), () -> disk.flipReads = 0);
       }
       case BIT_FLIPS -> {
-        for (int i = 0; bay != null && i <= f.a() % 20; i++) {
-          var _ = bay.disk().flipBit();
+        for (int i = 0; slot != null && i <= f.a() % 20; i++) {
+          var _ = slot.disk().flipBit();
         }
       }
       case LOST_WRITES -> disk.loseWrites = 1 + f.a() % 10;
       case MISDIRECTED_WRITES -> disk.misdirectWrites = 1 + f.a() % 5;
       case DISK_LOSS -> {
-        if (bay != null) {
-          bay.wipe();
+        if (slot != null) {
+          slot.wipe();
         }
       }
       case HANGING_DISK -> disk.hangs = true;
@@ -383,11 +383,11 @@ final class Cluster {
     List<Machine> others = new ArrayList<>(f.a() % 2 == 0 ? masters : machines);
     others.remove(one);
     Machine other = others.get(f.a() / 6 % others.size());
-    int ways = f.a() / 2 % 3;
-    if (ways != 1) {
+    int direction = f.a() / 2 % 3;
+    if (direction != 1) {
       block(one.name(), other.name(), f.forNs());
     }
-    if (ways != 2) {
+    if (direction != 2) {
       block(other.name(), one.name(), f.forNs());
     }
   }
@@ -403,7 +403,7 @@ final class Cluster {
     for (Machine m : machines) {
       m.clearFaults();
     }
-    servers.forEach(s -> s.bays().forEach(b -> b.disk().faults().end()));
+    servers.forEach(s -> s.slots().forEach(b -> b.disk().faults().end()));
     for (MasterMachine m : masters) {
       SimRaft raft = m.raft();
       if (raft != null) {
@@ -415,7 +415,7 @@ final class Cluster {
   /** Destroys all disks of {@code count} servers. */
   void destroyServers(int count) {
     for (ServerMachine s : servers().stream().limit(count).toList()) {
-      s.bays().forEach(b -> harmed.add(b.disk().disk()));
+      s.slots().forEach(b -> damagedDisks.add(b.disk().disk()));
       s.wipe();
     }
   }
@@ -426,7 +426,7 @@ final class Cluster {
       m.start();
     }
     for (ServerMachine s : servers) {
-      for (ServerMachine.DiskSlot b : s.bays()) {
+      for (ServerMachine.DiskSlot b : s.slots()) {
         String failure = b.failure();
         if (!failure.isEmpty()) {
           scheduler.trace().note(scheduler.nowNs(), s.name() + " has a failed disk: " + failure);

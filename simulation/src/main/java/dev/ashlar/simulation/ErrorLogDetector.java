@@ -26,12 +26,14 @@ final class ErrorLogDetector extends Handler {
 
   @Override
   public void publish(LogRecord r) {
-    Throwable why = r.getThrown();
+    Throwable thrown = r.getThrown();
     Fiber by = scheduler.current();
     boolean bug =
-        why instanceof RuntimeException || why instanceof Error && !(why instanceof ProcessKilled);
-    if (bug && r.getLevel().equals(Level.SEVERE) && !(by != null && by.life().dead())) {
-      scheduler.fail(new Violation((by == null ? "Something" : by) + " met a bug: " + why, why));
+        thrown instanceof RuntimeException
+            || thrown instanceof Error && !(thrown instanceof ProcessKilled);
+    if (bug && r.getLevel().equals(Level.SEVERE) && !(by != null && by.process().dead())) {
+      scheduler.fail(
+          new Violation((by == null ? "Something" : by) + " met a bug: " + thrown, thrown));
     }
   }
 

@@ -11,12 +11,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class Fiber {
   private final Scheduler scheduler;
-  private final SimProcess life;
+  private final SimProcess process;
   private final String name;
   private final long id;
   private final Thread thread;
-  private volatile boolean turn;
-  private volatile @Nullable Thread conductor;
+  private volatile boolean scheduled;
+  private volatile @Nullable Thread schedulerThread;
   private volatile boolean ended;
   private volatile @Nullable Throwable failure;
   private boolean started;
@@ -25,31 +25,31 @@ final class Fiber {
 
   /** A single wait, which ends on a wake-up or a timeout. */
   final class Waiter {
-    private boolean over;
+    private boolean completed;
     private boolean woken;
 
     /** Ends the wait. Returns false if it had already ended. */
     boolean wake() {
-      if (over) {
+      if (completed) {
         return false;
       }
-      over = true;
+      completed = true;
       woken = true;
       scheduler.after(0, Fiber.this::resume);
       return true;
     }
 
     private void timeout() {
-      if (!over) {
-        over = true;
+      if (!completed) {
+        completed = true;
         resume();
       }
     }
   }
 
-  Fiber(Scheduler scheduler, SimProcess life, String name, Runnable task) {
+  Fiber(Scheduler scheduler, SimProcess process, String name, Runnable task) {
     this.scheduler = scheduler;
-    this.life = life;
+    this.process = process;
     this.name = name;
     this.id = scheduler.nextFiber();
     thread = Thread.ofVirtual().name(name).unstarted(() -> run(task));
@@ -57,7 +57,7 @@ final class Fiber {
 
   private void run(Runnable task) {
     try {
-      if (!life.dead()) {
+      if (!process.dead()) {
         task.run();
       }
     } catch (ProcessKilled e) {
@@ -66,8 +66,8 @@ final class Fiber {
       failure = e;
     } finally {
       ended = true;
-      turn = false;
-      LockSupport.unpark(conductor);
+      scheduled = false;
+      LockSupport.unpark(schedulerThread);
     }
   }
 
@@ -76,8 +76,8 @@ final class Fiber {
     return name;
   }
 
-  SimProcess life() {
-    return life;
+  SimProcess process() {
+    return process;
   }
 
   boolean ended() {
@@ -89,34 +89,34 @@ final class Fiber {
     if (ended) {
       return;
     }
-    if (!life.dead() && life.pausedUntilNs() > scheduler.nowNs()) {
-      scheduler.after(life.pausedUntilNs() - scheduler.nowNs(), this::resume);
+    if (!process.dead() && process.pausedUntilNs() > scheduler.nowNs()) {
+      scheduler.after(process.pausedUntilNs() - scheduler.nowNs(), this::resume);
       return;
     }
     scheduler.trace().note(scheduler.nowNs());
     scheduler.trace().note(id);
-    conductor = Thread.currentThread();
+    schedulerThread = Thread.currentThread();
     scheduler.current(this);
-    turn = true;
+    scheduled = true;
     if (started) {
       LockSupport.unpark(thread);
     } else {
       started = true;
       thread.start();
     }
-    while (turn) {
+    while (scheduled) {
       LockSupport.park(this);
-      if (turn && scheduler.stuck()) {
+      if (scheduled && scheduler.stuck()) {
         throw new IllegalStateException(
             name + " is stuck at " + Arrays.toString(thread.getStackTrace()));
       }
     }
     scheduler.current(null);
     if (ended) {
-      life.ended(this);
-      Throwable why = failure;
-      if (why != null && !life.dead()) {
-        scheduler.fail(new Violation(name + " died: " + why, why));
+      process.ended(this);
+      Throwable cause = failure;
+      if (cause != null && !process.dead()) {
+        scheduler.fail(new Violation(name + " died: " + cause, cause));
       }
     }
   }
@@ -140,20 +140,20 @@ final class Fiber {
     }
     if (interrupted) {
       interrupted = false;
-      w.over = true;
+      w.completed = true;
       throw new InterruptedException();
     }
-    if (ns >= 0 && !w.over) {
+    if (ns >= 0 && !w.completed) {
       // Even a zero timeout advances the clock, so that a polling loop cannot stop time.
       scheduler.after(Math.max(1_000, ns), w::timeout);
     }
-    turn = false;
-    LockSupport.unpark(conductor);
-    while (!turn) {
+    scheduled = false;
+    LockSupport.unpark(schedulerThread);
+    while (!scheduled) {
       LockSupport.park(this);
     }
     waiter = null;
-    if (life.dead()) {
+    if (process.dead()) {
       throw new ProcessKilled();
     }
     if (interrupted) {

@@ -29,7 +29,7 @@ import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Checks that {@code health} and {@code risk} tell the truth. */
+/** Checks that {@code health} and {@code risk} match the real state of the disks. */
 final class HealthAudit {
   private static final long S = 1_000_000_000L;
 
@@ -105,7 +105,9 @@ final class HealthAudit {
     return null;
   }
 
-  /** Deals the blocks out to the units in turn, and counts the fullest units that may fail. */
+  /**
+   * Distributes the blocks over the units round-robin, and counts the fullest units that may fail.
+   */
   private static int bestTolerance(Policy policy, Unit unit, List<Disk> disks) {
     List<Long> sizes =
         disks.stream()

@@ -83,7 +83,7 @@ final class Invariants {
     }
     Map<Long, BlockStore> stores = new HashMap<>();
     for (ServerMachine s : cluster.servers()) {
-      for (ServerMachine.DiskSlot b : s.bays()) {
+      for (ServerMachine.DiskSlot b : s.slots()) {
         BlockStore store = b.store();
         if (store == null) {
           return s.name() + " does not serve all its disks";
@@ -111,23 +111,23 @@ final class Invariants {
         continue;
       }
       BlockKey key = new BlockKey(c.chunk(), c.version(), i);
-      String what = key + " of " + f.path();
+      String label = key + " of " + f.path();
       BlockPlace at = c.blocks().get(i);
       BlockStore store = stores.get(at.disk());
       if (store == null) {
-        return what + " is on no disk";
+        return label + " is on no disk";
       }
       needed.add(new Place(at.disk(), key));
       try {
         BlockInfo info = store.stat(key);
         if (!info.sealed() || info.root() != c.roots()[i]) {
-          return what + " on disk " + at.disk() + " is not what was committed";
+          return label + " on disk " + at.disk() + " is not what was committed";
         }
         if (!store.verify(List.of(key)).isEmpty()) {
-          return what + " on disk " + at.disk() + " is damaged";
+          return label + " on disk " + at.disk() + " is damaged";
         }
       } catch (AshlarException e) {
-        return what + " on disk " + at.disk() + ": " + e.getMessage();
+        return label + " on disk " + at.disk() + ": " + e.getMessage();
       }
     }
     return null;
@@ -161,7 +161,7 @@ final class Invariants {
 
   private boolean exists(BlockKey key, int root) {
     for (ServerMachine s : cluster.servers()) {
-      for (ServerMachine.DiskSlot b : s.bays()) {
+      for (ServerMachine.DiskSlot b : s.slots()) {
         try {
           BlockStore store = b.store();
           BlockInfo info = store == null ? null : store.stat(key);
@@ -183,7 +183,7 @@ final class Invariants {
   /** Looks for unreferenced blocks and unaccounted disk space. */
   private @Nullable String checkUnreferenced(Set<Place> needed) {
     for (ServerMachine s : cluster.servers()) {
-      for (ServerMachine.DiskSlot b : s.bays()) {
+      for (ServerMachine.DiskSlot b : s.slots()) {
         String fault = checkUnreferenced(s.name(), b, needed);
         if (fault != null) {
           return fault;
@@ -194,8 +194,8 @@ final class Invariants {
   }
 
   private static @Nullable String checkUnreferenced(
-      String server, ServerMachine.DiskSlot bay, Set<Place> needed) {
-    BlockStore store = bay.store();
+      String server, ServerMachine.DiskSlot slot, Set<Place> needed) {
+    BlockStore store = slot.store();
     try {
       if (store == null) {
         return server + " does not serve all its disks";
@@ -205,13 +205,13 @@ final class Invariants {
           return e.block() + " on " + server + " is needed by nobody";
         }
       }
-      long difference = Math.abs(store.report().usedBytes() - bay.disk().usedBytes());
+      long difference = Math.abs(store.report().usedBytes() - slot.disk().usedBytes());
       if (difference > UNCOUNTED) {
         return server
             + " counts "
             + store.report().usedBytes()
             + " bytes on its disk, which holds "
-            + bay.disk().usedBytes();
+            + slot.disk().usedBytes();
       }
     } catch (AshlarException e) {
       return server + ": " + e.getMessage();

@@ -92,9 +92,9 @@ final class JournalDrill {
 
   private void cutPower(long[] replicas) {
     long survivor = replicas[random.nextInt(replicas.length)];
-    int disksLeft = cluster.servers().stream().mapToInt(host -> host.bays().size()).sum();
+    int disksLeft = cluster.servers().stream().mapToInt(host -> host.slots().size()).sum();
     for (ServerMachine host : cluster.servers()) {
-      List<Long> disks = host.bays().stream().map(bay -> bay.disk().disk()).toList();
+      List<Long> disks = host.slots().stream().map(slot -> slot.disk().disk()).toList();
       if (disks.contains(survivor)) {
         host.crash(true, SECOND);
       } else if (Arrays.stream(replicas).anyMatch(disks::contains)

@@ -9,7 +9,7 @@ abstract class Machine {
   private final Scheduler scheduler;
   private final SimClock clock;
   private final Random random;
-  private @Nullable SimProcess life;
+  private @Nullable SimProcess process;
   private int ioLeft = -1;
   private int messagesLeft = -1;
   private boolean powerAtEnd;
@@ -39,16 +39,16 @@ abstract class Machine {
   }
 
   boolean up() {
-    return life != null;
+    return process != null;
   }
 
   /** Starts a process unless one runs. */
   void start() {
-    if (life != null) {
+    if (process != null) {
       return;
     }
     SimProcess l = new SimProcess(scheduler, name);
-    life = l;
+    process = l;
     scheduler.trace().note(scheduler.nowNs(), name + " starts");
     run(new SimWorld(scheduler, l, clock, random.nextLong()));
   }
@@ -68,11 +68,11 @@ abstract class Machine {
    * @param down the nanoseconds until the restart, negative for no automatic restart
    */
   void crash(boolean power, long down) {
-    SimProcess l = life;
+    SimProcess l = process;
     if (l == null) {
       return;
     }
-    life = null;
+    process = null;
     scheduler.trace().note(scheduler.nowNs(), name + (power ? " loses power" : " is killed"));
     try {
       l.kill();
@@ -86,7 +86,7 @@ abstract class Machine {
   }
 
   void pause(long ns) {
-    SimProcess l = life;
+    SimProcess l = process;
     if (l != null) {
       l.pause(ns);
     }

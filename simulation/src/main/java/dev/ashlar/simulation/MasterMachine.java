@@ -22,7 +22,7 @@ final class MasterMachine extends Machine {
   private final RaftDisk disk = new RaftDisk();
   private @Nullable EmbeddedMaster master;
   private @Nullable SimRaft raft;
-  private boolean again;
+  private boolean startedBefore;
 
   MasterMachine(
       MasterConfig config,
@@ -43,10 +43,10 @@ final class MasterMachine extends Machine {
   @Override
   void run(SimWorld world) {
     EmbeddedMaster m = new EmbeddedMaster(config, world);
-    network.listen(config.clientAddress(), world.life(), m.handler());
+    network.listen(config.clientAddress(), world.process(), m.handler());
     master = m;
-    boolean slow = again && random().nextInt(3) == 0;
-    again = true;
+    boolean slow = startedBefore && random().nextInt(3) == 0;
+    startedBefore = true;
     if (slow) {
       long ns = random().nextLong(LONGEST_START_NS);
       var _ = world.start(name() + "-start", () -> begin(m, world, ns));

@@ -23,9 +23,9 @@ final class NameHistory {
     long doneNs = NEVER;
     boolean never;
 
-    Version(byte @Nullable [] content, long begunNs) {
+    Version(byte @Nullable [] content, long startNs) {
       this.content = content;
-      this.begunNs = begunNs;
+      this.begunNs = startNs;
     }
   }
 

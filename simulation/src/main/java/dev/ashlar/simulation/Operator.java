@@ -40,9 +40,9 @@ final class Operator {
     if (fault.kind() == Fault.Kind.MAINTENANCE) {
       action = new Action("server", "maintenance", List.of(server.name(), "90000"), List.of());
     } else if (fault.kind() == Fault.Kind.DRAIN) {
-      List<SimDisk> disks = server.bays().stream().map(ServerMachine.DiskSlot::disk).toList();
+      List<SimDisk> disks = server.slots().stream().map(ServerMachine.DiskSlot::disk).toList();
       SimDisk disk = disks.get(fault.a() % disks.size());
-      boolean wholeServer = fault.a() % 5 > 1 && bays().count() - disks.size() >= width;
+      boolean wholeServer = fault.a() % 5 > 1 && slots().count() - disks.size() >= width;
       action =
           wholeServer
               ? new Action("server", "drain", List.of(server.name()), disks)
@@ -71,14 +71,14 @@ final class Operator {
       return null;
     }
     List<ServerMachine.DiskSlot> drained =
-        bays().filter(bay -> planned.drained().contains(bay.disk())).toList();
+        slots().filter(slot -> planned.drained().contains(slot.disk())).toList();
     if (!drained.isEmpty()) {
       act();
     }
-    for (ServerMachine.DiskSlot bay : drained) {
-      BlockStore store = bay.store();
+    for (ServerMachine.DiskSlot slot : drained) {
+      BlockStore store = slot.store();
       if (store == null || store.report().blocks() > 0) {
-        return "drained disk " + DiskName.id(bay.disk().disk()) + " still holds blocks";
+        return "drained disk " + DiskName.id(slot.disk().disk()) + " still holds blocks";
       }
     }
     boolean replaced = planned.kind().equals("disk") && drained.isEmpty();
@@ -89,8 +89,8 @@ final class Operator {
     return "resuming " + planned.kind() + " " + planned.arguments().getFirst();
   }
 
-  private Stream<ServerMachine.DiskSlot> bays() {
-    return cluster.servers().stream().flatMap(server -> server.bays().stream());
+  private Stream<ServerMachine.DiskSlot> slots() {
+    return cluster.servers().stream().flatMap(server -> server.slots().stream());
   }
 
   private boolean send(String command, List<String> arguments, long limitNs) {

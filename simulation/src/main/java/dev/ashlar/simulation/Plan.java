@@ -36,7 +36,7 @@ record Plan(
           List.of("rs-3-2-16k-32k", "xor-2-1-32k"),
           List.of("rs-4-2-16k-32k", "mirror-3-16k-32k"));
 
-  /** Things that operators do to a host. Every round has one or two. */
+  /** Operator actions on a host. Every round has one or two. */
   private static final List<Fault.Kind> OPERATIONS =
       List.of(
           Fault.Kind.CLOSED_PORT,
@@ -45,7 +45,7 @@ record Plan(
           Fault.Kind.DRAIN,
           Fault.Kind.MAINTENANCE);
 
-  private static final List<Fault.Kind> ACCIDENTS =
+  private static final List<Fault.Kind> OTHER_FAULTS =
       Stream.of(Fault.Kind.values())
           .filter(kind -> !OPERATIONS.contains(kind) && kind != Fault.Kind.ADD_HOST)
           .toList();
@@ -79,9 +79,9 @@ record Plan(
         seed, masters, hardware, 2, policies, rounds, random.nextInt(4) == 0, List.copyOf(faults));
   }
 
-  Plan with(List<Fault> fewer) {
+  Plan with(List<Fault> subset) {
     return new Plan(
-        seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(fewer));
+        seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(subset));
   }
 
   /** The length of the part of a round in which faults start. */
@@ -109,7 +109,7 @@ record Plan(
     boolean damage = random.nextInt(3) > 0;
 
     for (int i = 0; i < count; i++) {
-      Fault.Kind kind = ACCIDENTS.get(random.nextInt(ACCIDENTS.size()));
+      Fault.Kind kind = OTHER_FAULTS.get(random.nextInt(OTHER_FAULTS.size()));
       if (kind.damage() && !damage) {
         continue;
       }

@@ -59,9 +59,9 @@ final class Scheduler {
   }
 
   /** Fails the simulation after the current event. */
-  void fail(RuntimeException why) {
+  void fail(RuntimeException cause) {
     if (failure == null) {
-      failure = why;
+      failure = cause;
     }
   }
 

@@ -26,7 +26,7 @@ final class ServerMachine extends Machine {
   private final DiskOptions options;
   private final SimNetwork network;
   private final StoreWrapper watch;
-  private final List<DiskSlot> bays = new ArrayList<>();
+  private final List<DiskSlot> slots = new ArrayList<>();
   private ChunkServerConfig config;
   private boolean installed;
 
@@ -86,8 +86,8 @@ final class ServerMachine extends Machine {
     this.options = options;
     this.network = network;
     this.watch = watch;
-    host.capacities().forEach(capacity -> bays.add(new DiskSlot(capacity)));
-    config = configForDisks.apply(bays.size());
+    host.capacities().forEach(capacity -> slots.add(new DiskSlot(capacity)));
+    config = configForDisks.apply(slots.size());
     installed = !host.spare();
   }
 
@@ -95,8 +95,8 @@ final class ServerMachine extends Machine {
     return new SimDisk(random().nextLong() >>> 1, capacity, new Random(random().nextLong()));
   }
 
-  List<DiskSlot> bays() {
-    return bays;
+  List<DiskSlot> slots() {
+    return slots;
   }
 
   Hardware.Host host() {
@@ -104,7 +104,7 @@ final class ServerMachine extends Machine {
   }
 
   boolean servesAllDisks() {
-    return bays.stream().allMatch(bay -> bay.store() != null);
+    return slots.stream().allMatch(slot -> slot.store() != null);
   }
 
   boolean installed() {
@@ -127,8 +127,8 @@ final class ServerMachine extends Machine {
   /** Restarts the server with one more disk. */
   void addDisk(long downNs) {
     crash(false, downNs);
-    bays.add(new DiskSlot(Hardware.drawCapacity(random())));
-    config = configForDisks.apply(bays.size());
+    slots.add(new DiskSlot(Hardware.drawCapacity(random())));
+    config = configForDisks.apply(slots.size());
   }
 
   void portClosed(boolean closed) {
@@ -137,16 +137,16 @@ final class ServerMachine extends Machine {
 
   /** Replaces all disks with empty ones. */
   void wipe() {
-    wipe(bays);
+    wipe(slots);
   }
 
-  private void wipe(List<DiskSlot> some) {
+  private void wipe(List<DiskSlot> targets) {
     crash(true, -1);
     scheduler()
         .after(
             1,
             () -> {
-              some.forEach(b -> b.disk = newDisk(b.capacity));
+              targets.forEach(b -> b.disk = newDisk(b.capacity));
               start();
             });
   }
@@ -167,7 +167,7 @@ final class ServerMachine extends Machine {
 
   @Override
   void crashed(boolean power) {
-    for (DiskSlot b : bays) {
+    for (DiskSlot b : slots) {
       b.store = null;
       b.refused = "";
       if (power) {
@@ -192,7 +192,7 @@ final class ServerMachine extends Machine {
 
     @Override
     public Port listen(InetSocketAddress bind, String name, RpcHandler handler) {
-      network.listen(config.advertise(), world.life(), handler);
+      network.listen(config.advertise(), world.process(), handler);
       return new Port() {
         @Override
         public InetSocketAddress address() {
@@ -218,17 +218,17 @@ final class ServerMachine extends Machine {
 
     @Override
     public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
-      DiskSlot bay = bays.get(config.disks().indexOf(dir));
-      SimDisk disk = bay.disk;
+      DiskSlot slot = slots.get(config.disks().indexOf(dir));
+      SimDisk disk = slot.disk;
       known.accept(disk.disk());
       SimIo io = new SimIo(disk, world, ServerMachine.this::io);
       try {
         BlockStore opened = DiskStore.open(new SimHome(disk, io, dir.path()), options, world);
         BlockStore watched = watch.wrap(ServerMachine.this, disk, opened, io);
-        bay.store = watched;
+        slot.store = watched;
         return watched;
       } catch (IOException e) {
-        bay.refused = "cannot be opened: " + e.getMessage();
+        slot.refused = "cannot be opened: " + e.getMessage();
         throw e;
       }
     }

@@ -53,30 +53,31 @@ final class SharedHistory {
           java.nio.ByteBuffer.wrap(content, at, Math.min(HEADER, content.length - at));
       int number = head.remaining() < HEADER ? -1 : head.getInt();
       if (number < 0 || number >= pieces.size()) {
-        throw broken(reader, content, "is no whole number of pieces at " + at);
+        throw violation(reader, content, "is no whole number of pieces at " + at);
       }
       byte[] piece = pieces.get(number);
       if (at + piece.length > content.length
           || !Arrays.equals(piece, 0, piece.length, content, at, at + piece.length)) {
-        throw broken(reader, content, "holds a torn piece " + number + " at " + at);
+        throw violation(reader, content, "holds a torn piece " + number + " at " + at);
       }
       if (present.set(number, true)) {
-        throw broken(reader, content, "holds piece " + number + " twice");
+        throw violation(reader, content, "holds piece " + number + " twice");
       }
       at += piece.length;
     }
     for (int i = 0; i < pieces.size(); i++) {
       if (done.get(i) < fromNs && !present.get(i)) {
-        throw broken(
+        throw violation(
             reader, content, "lacks piece " + i + ", acknowledged at " + done.get(i) / 1e9 + " s");
       }
     }
     int same = Arrays.mismatch(longest, content);
     if (same >= 0 && same < Math.min(longest.length, content.length)) {
-      throw broken(reader, content, "does not continue what was read before, from byte " + same);
+      throw violation(reader, content, "does not continue what was read before, from byte " + same);
     }
     if (content.length < longest.length && longestNs < fromNs) {
-      throw broken(reader, content, "is shorter than what was read before it, " + longest.length);
+      throw violation(
+          reader, content, "is shorter than what was read before it, " + longest.length);
     }
     if (content.length > longest.length) {
       longest = content;
@@ -84,7 +85,8 @@ final class SharedHistory {
     }
   }
 
-  private Violation broken(String reader, byte[] content, String how) {
-    return new Violation(reader + " read " + path + ", " + content.length + " bytes, which " + how);
+  private Violation violation(String reader, byte[] content, String problem) {
+    return new Violation(
+        reader + " read " + path + ", " + content.length + " bytes, which " + problem);
   }
 }

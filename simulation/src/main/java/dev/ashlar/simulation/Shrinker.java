@@ -29,11 +29,11 @@ final class Shrinker {
       int from = 0;
       while (from < best.plan().faults().size() && runsLeft > 0) {
         List<Fault> all = best.plan().faults();
-        List<Fault> fewer = new ArrayList<>(all.subList(0, from));
-        fewer.addAll(all.subList(Math.min(all.size(), from + part), all.size()));
-        Simulation.Outcome again = attempt(best.plan().with(fewer));
-        if (sameFailure(again, broken)) {
-          best = again;
+        List<Fault> subset = new ArrayList<>(all.subList(0, from));
+        subset.addAll(all.subList(Math.min(all.size(), from + part), all.size()));
+        Simulation.Outcome outcome = attempt(best.plan().with(subset));
+        if (sameFailure(outcome, broken)) {
+          best = outcome;
         } else {
           from += part;
         }
@@ -58,9 +58,9 @@ final class Shrinker {
               rounds,
               false,
               p.faults().stream().filter(f -> f.round() < limit).toList());
-      Simulation.Outcome again = attempt(cut);
-      if (sameFailure(again, broken)) {
-        best = again;
+      Simulation.Outcome outcome = attempt(cut);
+      if (sameFailure(outcome, broken)) {
+        best = outcome;
         break;
       }
     }

@@ -217,12 +217,12 @@ final class SimDisk {
 
   /** Permanently flips one bit of a random file, in both the media and the page cache. */
   boolean flipBit() {
-    List<SimFile> some = new ArrayList<>(files.values());
-    some.removeIf(f -> f.size() == 0);
-    if (some.isEmpty()) {
+    List<SimFile> candidates = new ArrayList<>(files.values());
+    candidates.removeIf(f -> f.size() == 0);
+    if (candidates.isEmpty()) {
       return false;
     }
-    some.get(random.nextInt(some.size())).flip(random);
+    candidates.get(random.nextInt(candidates.size())).flip(random);
     return true;
   }
 

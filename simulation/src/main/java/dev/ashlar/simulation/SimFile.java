@@ -49,11 +49,11 @@ final class SimFile {
       System.arraycopy(data, (int) position, into, offset, n);
       int end = (int) position + n;
       unwrittenPages(position, n)
-          .forEach((page, ghost) -> {
+          .forEach((page, cached) -> {
             int from = Math.max(page * PAGE, (int) position);
             int to = Math.min((page + 1) * PAGE, end);
             System.arraycopy(
-                ghost, from - page * PAGE, into, offset + from - (int) position, to - from);
+                cached, from - page * PAGE, into, offset + from - (int) position, to - from);
           });
     }
     return n;
@@ -89,11 +89,11 @@ final class SimFile {
 
   /** A write to an unwritten cached page makes the whole page dirty again. */
   private void redirty(long position, int length) {
-    SortedMap<Integer, byte[]> some = unwrittenPages(position, length);
-    Map<Integer, byte[]> dirty = new TreeMap<>(some);
-    some.clear();
+    SortedMap<Integer, byte[]> overlapping = unwrittenPages(position, length);
+    Map<Integer, byte[]> dirty = new TreeMap<>(overlapping);
+    overlapping.clear();
     dirty.forEach(
-        (page, ghost) -> write((long) page * PAGE, ghost, Math.min(PAGE, size - page * PAGE)));
+        (page, cached) -> write((long) page * PAGE, cached, Math.min(PAGE, size - page * PAGE)));
   }
 
   /** Applies a misdirected write. It bypasses the file system, so it cannot hit holes. */
@@ -143,13 +143,13 @@ final class SimFile {
 
   private void undoAll() {
     for (Change c : unsynced.reversed()) {
-      int gone = c.sizeBefore;
+      int oldSize = c.sizeBefore;
       holes.subSet(c.position / PAGE, (c.position + c.after.length + PAGE - 1) / PAGE).clear();
       put(c.position, c.before, 0, c.before.length);
-      if (c.sizeAfter > gone) {
-        Arrays.fill(data, gone, c.sizeAfter, (byte) 0);
+      if (c.sizeAfter > oldSize) {
+        Arrays.fill(data, oldSize, c.sizeAfter, (byte) 0);
       }
-      size = gone;
+      size = oldSize;
     }
   }
 
@@ -158,19 +158,19 @@ final class SimFile {
    * evicted. The size is unchanged.
    */
   void failSync() {
-    int now = size;
-    Map<Integer, byte[]> shown = new TreeMap<>();
+    int currentSize = size;
+    Map<Integer, byte[]> cachedPages = new TreeMap<>();
     for (Change c : unsynced) {
       for (int page = c.position / PAGE; page * PAGE < c.position + c.after.length; page++) {
-        if (page * PAGE < now && !holes.contains(page)) {
-          shown.put(page, Arrays.copyOfRange(data, page * PAGE, (page + 1) * PAGE));
+        if (page * PAGE < currentSize && !holes.contains(page)) {
+          cachedPages.put(page, Arrays.copyOfRange(data, page * PAGE, (page + 1) * PAGE));
         }
       }
     }
     undoAll();
     unsynced.clear();
-    put(now, new byte[0], 0, 0);
-    unwrittenPages.putAll(shown);
+    put(currentSize, new byte[0], 0, 0);
+    unwrittenPages.putAll(cachedPages);
   }
 
   void powerCut(SimDisk disk) {
@@ -187,13 +187,13 @@ final class SimFile {
           size = c.position;
         }
       } else {
-        torn(c, sectors);
+        applyTornWrite(c, sectors);
       }
     }
     unsynced.clear();
   }
 
-  private void torn(Change c, SimDisk.Sectors sectors) {
+  private void applyTornWrite(Change c, SimDisk.Sectors sectors) {
     for (int from = 0; from < c.after.length; ) {
       int to = (int) Math.min(c.after.length, SimDisk.Sectors.end(c.position + from) - c.position);
       if (sectors.keep(c.position + from, c.position + to)) {

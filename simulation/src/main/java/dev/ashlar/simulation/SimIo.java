@@ -51,7 +51,7 @@ final class SimIo implements DiskIo {
 
   /** Unwinds the calling thread if the process is dead, so that it has no further effect. */
   void requireAlive() {
-    if (world.life().dead()) {
+    if (world.process().dead()) {
       throw new ProcessKilled();
     }
   }
@@ -60,9 +60,9 @@ final class SimIo implements DiskIo {
     requireAlive();
     Fiber me = world.scheduler().current();
     if (me != null) {
-      long took = ns / 2 + (long) (disk.random().nextDouble() * ns);
+      long elapsedNs = ns / 2 + (long) (disk.random().nextDouble() * ns);
       try {
-        world.sleep(disk.faults().slow ? took * SLOW : took);
+        world.sleep(disk.faults().slow ? elapsedNs * SLOW : elapsedNs);
         while (disk.faults().hangs) {
           world.sleep(HANG_STEP_NS);
         }

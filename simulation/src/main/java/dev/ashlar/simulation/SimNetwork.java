@@ -37,14 +37,14 @@ final class SimNetwork {
   private final Scheduler scheduler;
   private final Random random;
   private final Map<String, Endpoint> endpoints = new HashMap<>();
-  private final Map<String, Long> last = new HashMap<>();
+  private final Map<String, Long> lastArrivalByLink = new HashMap<>();
   private final Set<String> blocked = new LinkedHashSet<>();
   private final Set<String> closedPorts = new HashSet<>();
-  private final List<Packet> old = new ArrayList<>();
+  private final List<Packet> replayable = new ArrayList<>();
   private final Consumer<String> arrivals;
   private NetworkFaults faults = NetworkFaults.NONE;
 
-  private record Endpoint(SimProcess life, RpcHandler handler, Set<Call> calls) {}
+  private record Endpoint(SimProcess process, RpcHandler handler, Set<Call> calls) {}
 
   private record Packet(String from, String to, byte[] message, byte[] payload) {}
 
@@ -90,10 +90,10 @@ final class SimNetwork {
     return colon < 0 ? address : address.substring(0, colon);
   }
 
-  void listen(String address, SimProcess life, RpcHandler handler) {
-    Endpoint e = new Endpoint(life, handler, new LinkedHashSet<>());
+  void listen(String address, SimProcess process, RpcHandler handler) {
+    Endpoint e = new Endpoint(process, handler, new LinkedHashSet<>());
     endpoints.put(address, e);
-    life.onExit(() -> close(address, e));
+    process.onExit(() -> close(address, e));
   }
 
   /** Closes an endpoint. Its pending requests end with an unknown outcome. */
@@ -121,11 +121,11 @@ final class SimNetwork {
     if (faults.delayNs() > 0) {
       ns += (long) (random.nextDouble() * random.nextDouble() * faults.delayNs());
     }
-    String way = from + ">" + to;
+    String link = from + ">" + to;
     long at = scheduler.nowNs() + ns;
     if (random.nextDouble() >= faults.reorder()) {
-      at = Math.max(at, last.getOrDefault(way, 0L) + 1);
-      last.put(way, at);
+      at = Math.max(at, lastArrivalByLink.getOrDefault(link, 0L) + 1);
+      lastArrivalByLink.put(link, at);
     }
     return at - scheduler.nowNs();
   }
@@ -152,13 +152,14 @@ final class SimNetwork {
       payload.readBytes(bytes);
       payload.release();
     }
-    if (sender.life().dead()) {
+    if (sender.process().dead()) {
       return new CompletableFuture<>();
     }
     Packet packet = new Packet(from, address, RecordCodec.encodeMessage(message), bytes);
-    Call call = new Call(sender.life(), packet, message.getClass().getSimpleName());
+    Call call = new Call(sender.process(), packet, message.getClass().getSimpleName());
     scheduler.after(
-        timeout.toNanos(), () -> call.lost(call.what + " to " + address + " was not answered"));
+        timeout.toNanos(),
+        () -> call.lost(call.requestName + " to " + address + " was not answered"));
     String to = machine(address);
     if (bytes.length > 0 || random.nextInt(8) == 0) {
       remember(packet);
@@ -166,25 +167,25 @@ final class SimNetwork {
     for (int copies = random.nextDouble() < faults.duplicate() ? 2 : 1; copies > 0; copies--) {
       long ns = delayNs(from, to);
       if (ns >= 0) {
-        Call mine = copies == 1 ? call : new Call(null, packet, call.what);
-        scheduler.after(ns, () -> arrive(mine));
+        Call delivery = copies == 1 ? call : new Call(null, packet, call.requestName);
+        scheduler.after(ns, () -> arrive(delivery));
       }
     }
     return call.answer;
   }
 
   private void remember(Packet p) {
-    if (old.size() < REMEMBERED) {
-      old.add(p);
+    if (replayable.size() < REMEMBERED) {
+      replayable.add(p);
     } else {
-      old.set(random.nextInt(REMEMBERED), p);
+      replayable.set(random.nextInt(REMEMBERED), p);
     }
   }
 
   /** Delivers some old requests again. */
   void replay(int count) {
-    for (int i = 0; i < count && !old.isEmpty(); i++) {
-      Packet p = old.get(random.nextInt(old.size()));
+    for (int i = 0; i < count && !replayable.isEmpty(); i++) {
+      Packet p = replayable.get(random.nextInt(replayable.size()));
       scheduler.after(
           random.nextInt(2_000_000_000), () -> arrive(new Call(null, p, "replayed packet")));
     }
@@ -207,18 +208,18 @@ final class SimNetwork {
       call.refused("Nobody listens at " + address);
       return;
     }
-    if (e.life.pausedUntilNs() > scheduler.nowNs()) {
-      scheduler.after(e.life.pausedUntilNs() - scheduler.nowNs(), () -> arrive(call));
+    if (e.process.pausedUntilNs() > scheduler.nowNs()) {
+      scheduler.after(e.process.pausedUntilNs() - scheduler.nowNs(), () -> arrive(call));
       return;
     }
     Trace trace = scheduler.trace();
     trace.note(scheduler.nowNs());
     trace.note(address.hashCode() * 31L + call.packet.message().length);
     if (trace.verbose()) {
-      trace.print(scheduler.nowNs(), call.packet.from() + " > " + address + " " + call.what);
+      trace.print(scheduler.nowNs(), call.packet.from() + " > " + address + " " + call.requestName);
     }
     arrivals.accept(machine(address));
-    if (e.life.dead()) {
+    if (e.process.dead()) {
       call.lost("The connection to " + address + " was lost");
       return;
     }
@@ -256,48 +257,48 @@ final class SimNetwork {
     private final CompletableFuture<RpcReply> answer = new CompletableFuture<>();
     private final @Nullable SimProcess sender;
     private final Packet packet;
-    private final String what;
+    private final String requestName;
     private @Nullable Endpoint at;
 
     /**
      * @param sender null for a duplicate, whose reply is discarded
      */
-    private Call(@Nullable SimProcess sender, Packet packet, String what) {
+    private Call(@Nullable SimProcess sender, Packet packet, String requestName) {
       this.sender = sender;
       this.packet = packet;
-      this.what = what;
+      this.requestName = requestName;
     }
 
     boolean serverDead() {
       Endpoint e = at;
-      return e == null || e.life.dead();
+      return e == null || e.process.dead();
     }
 
-    private void over() {
+    private void unregister() {
       Endpoint e = at;
       if (e != null) {
         e.calls.remove(this);
       }
     }
 
-    private void refused(String why) {
-      fail(ErrorCode.UNAVAILABLE, why);
+    private void refused(String reason) {
+      fail(ErrorCode.UNAVAILABLE, reason);
     }
 
     /** Fails the call with an unknown outcome. */
-    void lost(String why) {
-      over();
-      fail(ErrorCode.TIMEOUT, why + ": it may or may not have happened");
+    void lost(String reason) {
+      unregister();
+      fail(ErrorCode.TIMEOUT, reason + ": it may or may not have happened");
     }
 
-    private void fail(ErrorCode code, String why) {
+    private void fail(ErrorCode code, String reason) {
       if (sender != null && !sender.dead() && !answer.isDone()) {
-        scheduler.after(0, () -> deliver(() -> error(code, why)));
+        scheduler.after(0, () -> deliver(() -> error(code, reason)));
       }
     }
 
-    private void error(ErrorCode code, String why) {
-      answer.completeExceptionally(new AshlarException(code, why));
+    private void error(ErrorCode code, String reason) {
+      answer.completeExceptionally(new AshlarException(code, reason));
     }
 
     private void deliver(Runnable completion) {
@@ -313,10 +314,10 @@ final class SimNetwork {
 
     /** Sends the server's reply back. */
     void answered(Message message, byte[] payload) {
-      over();
+      unregister();
       if (message instanceof ErrorReply e && e.code() == ErrorCode.INTERNAL) {
         scheduler.fail(
-            new Violation(packet.to() + " answers " + what + " with a bug: " + e.detail()));
+            new Violation(packet.to() + " answers " + requestName + " with a bug: " + e.detail()));
       }
       if (sender == null) {
         return;

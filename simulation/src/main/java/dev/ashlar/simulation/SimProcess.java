@@ -63,7 +63,7 @@ final class SimProcess {
       onExit.forEach(Runnable::run);
     }
     Fiber current = scheduler.current();
-    if (current != null && current.life() == this) {
+    if (current != null && current.process() == this) {
       throw new ProcessKilled();
     }
   }

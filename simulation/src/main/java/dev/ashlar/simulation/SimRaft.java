@@ -29,7 +29,7 @@ final class SimRaft implements Replicator {
   private static final long HEARTBEAT_NS = 200 * MS;
   private static final long PROPOSE_TICK_NS = 500 * MS;
   private static final long ELECTION_NS = 1_000 * MS;
-  private static final long GATHER_NS = 200_000;
+  private static final long BATCH_DELAY_NS = 200_000;
   private static final long SYNC_NS = 1_000_000;
   private static final int BATCH = 64;
 
@@ -67,7 +67,7 @@ final class SimRaft implements Replicator {
   private long firstOfTerm;
   private long lastHeartbeatNs;
   private long tickedNs;
-  private boolean gathering;
+  private boolean batching;
   private boolean dropReplies;
 
   /**
@@ -118,10 +118,10 @@ final class SimRaft implements Replicator {
         .after(
             ns,
             () -> {
-              if (world.life().dead()) {
+              if (world.process().dead()) {
                 return;
               }
-              long pause = world.life().pausedUntilNs() - world.scheduler().nowNs();
+              long pause = world.process().pausedUntilNs() - world.scheduler().nowNs();
               if (pause > 0) {
                 later(pause, action);
               } else {
@@ -163,14 +163,14 @@ final class SimRaft implements Replicator {
   }
 
   /** Runs an action on another master if the message arrives. */
-  private void send(String other, java.util.function.Consumer<SimRaft> what) {
+  private void send(String other, java.util.function.Consumer<SimRaft> action) {
     network.datagram(
         name,
         other,
         () -> {
           SimRaft r = running.get(other);
-          if (r != null && !r.world.life().dead()) {
-            r.later(0, () -> what.accept(r));
+          if (r != null && !r.world.process().dead()) {
+            r.later(0, () -> action.accept(r));
           }
         });
   }
@@ -191,9 +191,9 @@ final class SimRaft implements Replicator {
   }
 
   private void onVoteRequest(String candidate, long term, long last, long lastTerm) {
-    boolean led =
+    boolean hasLiveLeader =
         role == Role.LEADER || !leader.isEmpty() && now() - lastLeaderContactNs < ELECTION_NS;
-    if (led) {
+    if (hasLiveLeader) {
       return; // read leases depend on this refusal
     }
     if (term > disk.term) {
@@ -256,8 +256,8 @@ final class SimRaft implements Replicator {
     resetElectionTimer();
   }
 
-  private static ReplicationException retry(String why) {
-    return new ReplicationException(ReplicationException.Kind.RETRY, why);
+  private static ReplicationException retry(String reason) {
+    return new ReplicationException(ReplicationException.Kind.RETRY, reason);
   }
 
   /** Appends an entry of this term. Returns its index. */
@@ -291,7 +291,7 @@ final class SimRaft implements Replicator {
   /** Passes a crash point, and returns whether the process survived. */
   private boolean survivesIo() {
     io.run();
-    return !world.life().dead();
+    return !world.process().dead();
   }
 
   private void replicate(String other) {
@@ -317,8 +317,8 @@ final class SimRaft implements Replicator {
       List<RaftDisk.Entry> entries,
       long commit) {
     if (term < disk.term) {
-      long mine = disk.term;
-      send(from, r -> r.onAppendResponse(name, mine, false, 0));
+      long currentTerm = disk.term;
+      send(from, r -> r.onAppendResponse(name, currentTerm, false, 0));
       return;
     }
     if (term > disk.term || role != Role.FOLLOWER || !leader.equals(from)) {
@@ -437,7 +437,7 @@ final class SimRaft implements Replicator {
   }
 
   private CompletableFuture<byte[]> enqueue(Proposal p) {
-    if (world.life().dead()) {
+    if (world.process().dead()) {
       return p.reply;
     }
     if (role != Role.LEADER) {
@@ -445,16 +445,16 @@ final class SimRaft implements Replicator {
           new ReplicationException(ReplicationException.Kind.NOT_LEADER, "not the leader"));
     }
     waiting.add(p);
-    if (!gathering) {
-      gathering = true;
+    if (!batching) {
+      batching = true;
       later(
-          GATHER_NS,
+          BATCH_DELAY_NS,
           () -> {
-            gathering = false;
+            batching = false;
             if (role == Role.LEADER && !waiting.isEmpty()) {
-              List<Proposal> some = List.copyOf(waiting);
+              List<Proposal> batch = List.copyOf(waiting);
               waiting.clear();
-              append(some);
+              append(batch);
             }
           });
     }

@@ -21,7 +21,7 @@ final class SimSender implements ChunkServerEnvironment.Sender {
   @Override
   public CompletableFuture<RpcReply> send(
       String address, Message message, @Nullable ByteBuf payload, Duration timeout) {
-    return network.send(world, world.life().name(), address, message, payload, timeout);
+    return network.send(world, world.process().name(), address, message, payload, timeout);
   }
 
   @Override

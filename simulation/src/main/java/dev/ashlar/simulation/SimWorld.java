@@ -16,19 +16,19 @@ final class SimWorld implements World {
   private static final long INFINITE_NS = Long.MAX_VALUE / 4;
 
   private final Scheduler scheduler;
-  private final SimProcess life;
+  private final SimProcess process;
   private final SimClock clock;
   private final Random random;
 
-  SimWorld(Scheduler scheduler, SimProcess life, SimClock clock, long seed) {
+  SimWorld(Scheduler scheduler, SimProcess process, SimClock clock, long seed) {
     this.scheduler = scheduler;
-    this.life = life;
+    this.process = process;
     this.clock = clock;
     this.random = new Random(seed);
   }
 
-  SimProcess life() {
-    return life;
+  SimProcess process() {
+    return process;
   }
 
   Scheduler scheduler() {
@@ -62,12 +62,12 @@ final class SimWorld implements World {
 
   private Fiber currentFiber() {
     Fiber me = scheduler.current();
-    if (life.dead()) {
+    if (process.dead()) {
       throw new ProcessKilled();
     }
-    if (me == null || me.life() != life) {
+    if (me == null || me.process() != process) {
       throw new IllegalStateException(
-          "Something of " + life.name() + " waits where nothing may block");
+          "Something of " + process.name() + " waits where nothing may block");
     }
     return me;
   }
@@ -137,7 +137,7 @@ final class SimWorld implements World {
   public Running start(String name, Runnable task) {
     CompletableFuture<Boolean> end = new CompletableFuture<>();
     Fiber fiber =
-        life.start(
+        process.start(
             name,
             () -> {
               try {
@@ -170,7 +170,7 @@ final class SimWorld implements World {
 
   @Override
   public void startLight(String name, Runnable task) {
-    var _ = life.start(name, task);
+    var _ = process.start(name, task);
   }
 
   @Override

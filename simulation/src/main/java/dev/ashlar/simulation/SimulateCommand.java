@@ -42,8 +42,8 @@ public final class SimulateCommand implements CliCommand {
     """;
   }
 
-  private static Option option(String name, String value, String what) {
-    return Option.builder().longOpt(name).hasArg().argName(value).desc(what).get();
+  private static Option option(String name, String value, String description) {
+    return Option.builder().longOpt(name).hasArg().argName(value).desc(description).get();
   }
 
   @Override
@@ -73,10 +73,10 @@ public final class SimulateCommand implements CliCommand {
     int seeds = in.integer("seeds", one ? 1 : 10, 1, MAX_SEEDS);
     int rounds = in.integer("steps", 3, 1, 1000);
     boolean verbose = in.has("verbose");
-    boolean untilBroken = in.has("first");
+    boolean stopAtFailure = in.has("first");
     PrintStream out = in.terminal().out();
     return SimulationThread.inOneThread(() -> {
-      long begun = System.nanoTime();
+      long startNs = System.nanoTime();
       long simulated = 0;
       int broken = 0;
       int completed = 0;
@@ -88,14 +88,14 @@ public final class SimulateCommand implements CliCommand {
         out.println(o.line());
         if (o.violation() != null) {
           broken++;
-          if (untilBroken) {
+          if (stopAtFailure) {
             break;
           }
           explain(o, out);
         }
         out.flush();
       }
-      double minutes = (System.nanoTime() - begun) / 60e9;
+      double minutes = (System.nanoTime() - startNs) / 60e9;
       out.printf(
           Locale.ROOT,
           "%d seeds, %d broken; %.1f simulated hours in %.1f minutes: %.1f per minute%n",
@@ -109,11 +109,11 @@ public final class SimulateCommand implements CliCommand {
   }
 
   private static void explain(Simulation.Outcome o, PrintStream out) {
-    Simulation.Outcome again = Simulation.run(o.plan(), null);
+    Simulation.Outcome replay = Simulation.run(o.plan(), null);
     out.println(
-        again.hash() == o.hash()
+        replay.hash() == o.hash()
             ? "  reproduced with the same hash"
-            : "  NOT reproduced: hash " + Long.toHexString(again.hash()));
+            : "  NOT reproduced: hash " + Long.toHexString(replay.hash()));
     Simulation.Outcome reduced = new Shrinker(p -> Simulation.run(p, null), 60).shrink(o);
     out.println(
         "  also fails with only these faults ("

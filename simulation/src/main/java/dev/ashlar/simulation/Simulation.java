@@ -135,18 +135,18 @@ final class Simulation {
     boolean holds();
   }
 
-  private void await(String what, long limitNs, Condition condition) {
+  private void await(String description, long limitNs, Condition condition) {
     long until = scheduler.nowNs() + limitNs;
     while (!condition.holds()) {
       if (scheduler.nowNs() > until) {
-        throw new Violation("There is no end to waiting for " + what);
+        throw new Violation("There is no end to waiting for " + description);
       }
       scheduler.runUntil(scheduler.nowNs() + S / 10);
     }
   }
 
   private void round(int round) {
-    long begun = scheduler.nowNs();
+    long startNs = scheduler.nowNs();
     List<Fault> faults = plan.faults().stream().filter(f -> f.round() == round).toList();
     for (Fault f : faults) {
       scheduler.after(
@@ -160,7 +160,7 @@ final class Simulation {
     pass(scheduler.nowNs() + Plan.windowNs() + S, damage);
     for (Fault f : faults) {
       if (f.kind() == Fault.Kind.OUTAGE) {
-        pass(begun + f.atNs() + f.forNs() + S, damage);
+        pass(startNs + f.atNs() + f.forNs() + S, damage);
       }
     }
     trace.note(scheduler.nowNs(), "CALM after round " + round);

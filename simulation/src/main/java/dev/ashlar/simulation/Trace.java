@@ -29,16 +29,16 @@ final class Trace {
   }
 
   /** Hashes and prints an event with a description. */
-  void note(long nowNs, String what) {
+  void note(long nowNs, String message) {
     note(nowNs);
-    note(what.hashCode());
-    print(nowNs, what);
+    note(message.hashCode());
+    print(nowNs, message);
   }
 
   /** Prints a message without hashing it. */
-  void print(long nowNs, String what) {
+  void print(long nowNs, String message) {
     if (out != null) {
-      out.printf("%12.6f %s%n", nowNs / 1e9, what);
+      out.printf("%12.6f %s%n", nowNs / 1e9, message);
     }
   }
 

@@ -6,11 +6,11 @@ import org.jspecify.annotations.Nullable;
 final class Violation extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  Violation(String what) {
-    super(what);
+  Violation(String message) {
+    super(message);
   }
 
-  Violation(String what, @Nullable Throwable cause) {
-    super(what, cause);
+  Violation(String message, @Nullable Throwable cause) {
+    super(message, cause);
   }
 }

@@ -15,21 +15,21 @@ final class Watchdog implements AutoCloseable {
 
   /** Starts to watch the calling thread. */
   Watchdog(Scheduler scheduler) {
-    Thread conductor = Thread.currentThread();
+    Thread schedulerThread = Thread.currentThread();
     Thread.ofPlatform()
         .daemon()
         .name("simulation-watchdog")
-        .start(() -> watch(scheduler, conductor));
+        .start(() -> watch(scheduler, schedulerThread));
   }
 
-  private void watch(Scheduler scheduler, Thread conductor) {
+  private void watch(Scheduler scheduler, Thread schedulerThread) {
     try {
       long before = -1;
       while (!end.await(STUCK_SECONDS, TimeUnit.SECONDS)) {
         long now = scheduler.steps();
         if (now == before) {
           scheduler.markStuck();
-          LockSupport.unpark(conductor);
+          LockSupport.unpark(schedulerThread);
         }
         before = now;
       }

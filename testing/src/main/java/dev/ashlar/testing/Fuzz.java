@@ -25,7 +25,7 @@ public final class Fuzz {
 
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
-  private final long bytesAlways;
+  private final long baseBytes;
   private final long seed;
   private final Random random;
 
@@ -37,10 +37,10 @@ public final class Fuzz {
   }
 
   /**
-   * @param bytesAlways the allocation allowed per parse, regardless of the input's size
+   * @param baseBytes the allocation allowed per parse, regardless of the input's size
    */
-  public Fuzz(Class<?> test, long bytesAlways) {
-    this.bytesAlways = bytesAlways;
+  public Fuzz(Class<?> test, long baseBytes) {
+    this.baseBytes = baseBytes;
     seed = Long.getLong("ashlar.seed", System.nanoTime());
     random = new Random(seed);
     System.out.println(test.getSimpleName() + ": -Dashlar.seed=" + seed);
@@ -87,7 +87,7 @@ public final class Fuzz {
   public void change(
       byte[] example, UnaryOperator<byte[]> seal, Reader<byte[]> reader, Class<?>... refusals) {
     byte[] input = seal.apply(changed(example));
-    give(input, input.length, !Arrays.equals(example, input), reader, refusals);
+    parseWithinLimit(input, input.length, !Arrays.equals(example, input), reader, refusals);
   }
 
   /** Parses the example with each single bit flipped, and with each suffix removed or zeroed. */
@@ -111,33 +111,33 @@ public final class Fuzz {
 
   /** Parses arbitrary bytes, which may be rejected. */
   public void give(byte[] input, Reader<byte[]> reader, Class<?>... refusals) {
-    give(input, input.length, true, reader, refusals);
+    parseWithinLimit(input, input.length, true, reader, refusals);
   }
 
   /** Parses arbitrary text, which may be rejected. */
   public void give(String input, Reader<String> reader, Class<?>... refusals) {
-    give(input, input.length(), true, reader, refusals);
+    parseWithinLimit(input, input.length(), true, reader, refusals);
   }
 
   /** Repeats a parse that exceeds the memory limit, since the first run may have loaded classes. */
-  private <T> void give(
-      T input, int size, boolean refusable, Reader<T> reader, Class<?>... refusals) {
-    long most = bytesAlways + BYTES_PER_BYTE * size;
-    long used = read(input, refusable, reader, refusals);
-    long last = used <= most ? used : read(input, refusable, reader, refusals);
-    assertTrue(last <= most, () -> last + " bytes of memory for " + describe(input));
+  private <T> void parseWithinLimit(
+      T input, int size, boolean mayReject, Reader<T> reader, Class<?>... refusals) {
+    long limit = baseBytes + BYTES_PER_BYTE * size;
+    long used = read(input, mayReject, reader, refusals);
+    long last = used <= limit ? used : read(input, mayReject, reader, refusals);
+    assertTrue(last <= limit, () -> last + " bytes of memory for " + describe(input));
   }
 
   /** Returns the bytes allocated. */
-  private <T> long read(T input, boolean refusable, Reader<T> reader, Class<?>... refusals) {
+  private <T> long read(T input, boolean mayReject, Reader<T> reader, Class<?>... refusals) {
     long before = THREADS.getCurrentThreadAllocatedBytes();
     try {
       Object read = reader.read(input);
-      if (!refusable) {
+      if (!mayReject) {
         assertNotNull(read, "A valid example is not read");
       }
     } catch (Exception | Error e) {
-      if (!refusable || !isRefusal(e, refusals)) {
+      if (!mayReject || !isRefusal(e, refusals)) {
         throw new AssertionError(describe(input), e);
       }
     }

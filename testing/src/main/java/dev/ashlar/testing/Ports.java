@@ -25,16 +25,16 @@ public final class Ports {
 
   /** Returns an unused loopback port, a different one on each call. */
   public static synchronized int free() throws IOException {
-    ServerSocket mine = range == null ? claim() : range;
-    range = mine;
+    ServerSocket reservation = range == null ? claim() : range;
+    range = reservation;
     for (int tries = 0; tries < COUNT; tries++) {
-      int port = mine.getLocalPort() + 1 + next++ % (COUNT - 1);
+      int port = reservation.getLocalPort() + 1 + next++ % (COUNT - 1);
       if (isFree(port)) {
         return port;
       }
     }
     throw new IOException(
-        "None of " + COUNT + " ports from " + mine.getLocalPort() + " on is free");
+        "None of " + COUNT + " ports from " + reservation.getLocalPort() + " on is free");
   }
 
   private static ServerSocket claim() throws IOException {

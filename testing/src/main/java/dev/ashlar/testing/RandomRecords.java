@@ -79,9 +79,9 @@ public final class RandomRecords {
 
   private Object value(Class<?> type) {
     Class<?> boxed = type == long.class ? Long.class : type;
-    List<Object> fitting = known.stream().filter(boxed::isInstance).toList();
-    if (!fitting.isEmpty() && random.nextInt(4) > 0) {
-      return fitting.get(random.nextInt(fitting.size()));
+    List<Object> matching = known.stream().filter(boxed::isInstance).toList();
+    if (!matching.isEmpty() && random.nextInt(4) > 0) {
+      return matching.get(random.nextInt(matching.size()));
     } else if (type == boolean.class || type == Boolean.class) {
       return random.nextBoolean();
     } else if (type == int.class || type == Integer.class) {

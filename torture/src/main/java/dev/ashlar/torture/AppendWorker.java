@@ -26,14 +26,14 @@ final class AppendWorker extends CheckedClient {
   /**
    * The expected content of one file.
    *
-   * @param sure the acknowledged pieces
-   * @param perhaps the following bytes, whose outcome is unknown
+   * @param acknowledged the acknowledged pieces
+   * @param uncertain the following bytes, whose outcome is unknown
    */
-  private record Appended(String name, List<byte[]> sure, byte[] perhaps) {}
+  private record Appended(String name, List<byte[]> acknowledged, byte[] uncertain) {}
 
   private final List<Appended> finished = new ArrayList<>();
-  private List<byte[]> sure = new ArrayList<>();
-  private byte[] perhaps = new byte[0];
+  private List<byte[]> acknowledged = new ArrayList<>();
+  private byte[] uncertain = new byte[0];
   private boolean created;
   private int number;
   private @Nullable FileHandle handle;
@@ -49,19 +49,19 @@ final class AppendWorker extends CheckedClient {
 
   @Override
   void act() throws IOException {
-    int what = random.nextInt(10);
+    int choice = random.nextInt(10);
     if (!created) {
       handle = files.create(directory(), name(), 0644, true, "");
       created = true;
-    } else if (sure.size() >= MAX_PIECES) {
+    } else if (acknowledged.size() >= MAX_PIECES) {
       release();
       next();
-    } else if (what < 2) {
+    } else if (choice < 2) {
       release();
-    } else if (what < 7) {
+    } else if (choice < 7) {
       append();
     } else {
-      check(new Appended(name(), sure, perhaps));
+      check(new Appended(name(), acknowledged, uncertain));
     }
   }
 
@@ -73,11 +73,11 @@ final class AppendWorker extends CheckedClient {
     }
     byte[] piece = new byte[1 + random.nextInt(MAX_PIECE_BYTES)];
     new Random(random.nextLong()).nextBytes(piece);
-    perhaps = piece;
+    uncertain = piece;
     var _ = files.append(h, ByteBuffer.wrap(piece));
     var _ = files.fsync(h);
-    sure.add(piece);
-    perhaps = new byte[0];
+    acknowledged.add(piece);
+    uncertain = new byte[0];
   }
 
   @Override
@@ -92,11 +92,11 @@ final class AppendWorker extends CheckedClient {
   /** Switches to a new file. */
   private void next() {
     if (created) {
-      finished.add(new Appended(name(), sure, perhaps));
+      finished.add(new Appended(name(), acknowledged, uncertain));
     }
     number++;
-    sure = new ArrayList<>();
-    perhaps = new byte[0];
+    acknowledged = new ArrayList<>();
+    uncertain = new byte[0];
     created = false;
     handle = null;
   }
@@ -118,7 +118,7 @@ final class AppendWorker extends CheckedClient {
   private void check(Appended file) throws IOException {
     byte[] content = readAll(file.name);
     int at = 0;
-    for (byte[] piece : file.sure) {
+    for (byte[] piece : file.acknowledged) {
       if (!startsAt(content, at, piece)) {
         throw new AssertionError(
             path
@@ -133,7 +133,8 @@ final class AppendWorker extends CheckedClient {
     }
     boolean whole = content.length == at;
     if (!whole
-        && !(content.length == at + file.perhaps.length && startsAt(content, at, file.perhaps))) {
+        && !(content.length == at + file.uncertain.length
+            && startsAt(content, at, file.uncertain))) {
       throw new AssertionError(
           path + "/" + file.name + " has " + content.length + " bytes, expected " + at);
     }
@@ -164,18 +165,18 @@ final class AppendWorker extends CheckedClient {
       if (h != null) {
         files.release(h);
       }
-      verify(name(), unreadable, () -> check(new Appended(name(), sure, perhaps)));
+      verify(name(), unreadable, () -> check(new Appended(name(), acknowledged, uncertain)));
     }
     for (Appended file : finished) {
-      verify(file.name, unreadable, () -> checkIfThere(file));
+      verify(file.name, unreadable, () -> checkIfExists(file));
     }
   }
 
-  private void checkIfThere(Appended file) throws IOException {
+  private void checkIfExists(Appended file) throws IOException {
     try {
       check(file);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND || !file.sure.isEmpty()) {
+      if (e.code() != ErrorCode.NOT_FOUND || !file.acknowledged.isEmpty()) {
         throw e;
       } // the file may never have been created
     }

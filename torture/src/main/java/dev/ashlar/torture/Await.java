@@ -18,8 +18,8 @@ public final class Await {
 
   private Await() {}
 
-  public static void until(String what, Duration limit, Condition condition) {
-    until(what, limit, 1, condition);
+  public static void until(String description, Duration limit, Condition condition) {
+    until(description, limit, 1, condition);
   }
 
   /**
@@ -27,13 +27,13 @@ public final class Await {
    *
    * @param minAttempts the minimum number of attempts, even after the timeout
    */
-  static void until(String what, Duration limit, int minAttempts, Condition condition) {
+  static void until(String description, Duration limit, int minAttempts, Condition condition) {
     Duration timeout = limit.multipliedBy(TIMEOUT_FACTOR);
     long deadline = System.nanoTime() + timeout.toNanos();
     Exception last = null;
-    int asked = 0;
+    int attempts = 0;
     do {
-      asked++;
+      attempts++;
       try {
         if (condition.holds()) {
           return;
@@ -44,10 +44,10 @@ public final class Await {
       }
       LockSupport.parkNanos(POLL_NANOS);
       if (Thread.interrupted()) {
-        throw new AssertionError("Interrupted while waiting: " + what, last);
+        throw new AssertionError("Interrupted while waiting: " + description, last);
       }
-    } while (System.nanoTime() < deadline || asked < minAttempts);
+    } while (System.nanoTime() < deadline || attempts < minAttempts);
     throw new AssertionError(
-        "Timed out after " + timeout.toSeconds() + " s waiting until: " + what, last);
+        "Timed out after " + timeout.toSeconds() + " s waiting until: " + description, last);
   }
 }

@@ -42,7 +42,7 @@ final class BeyondTolerance {
     this.out = out;
   }
 
-  private List<ServerProcess> tooMany() {
+  private List<ServerProcess> chooseVictims() {
     List<ServerProcess> servers = new ArrayList<>(cluster.servers());
     Collections.shuffle(servers, random);
     return servers.subList(0, plan.tolerated() + 1);
@@ -53,15 +53,15 @@ final class BeyondTolerance {
    * data must be intact once they return.
    */
   void stopTooMany() throws Exception {
-    List<ServerProcess> gone = tooMany();
-    log("stopped: " + names(gone));
-    for (ServerProcess m : gone) {
+    List<ServerProcess> victims = chooseVictims();
+    log("stopped: " + names(victims));
+    for (ServerProcess m : victims) {
       m.kill();
     }
-    health.awaitDown(TortureCluster.disks(gone));
+    health.awaitDown(TortureCluster.disks(victims));
     Set<String> unreadable = unreadable();
     log(unreadable.size() + " files are temporarily unreadable");
-    requireSubset("The masters report unavailable files as lost", Set.of(), namedAsLost());
+    requireSubset("The masters report unavailable files as lost", Set.of(), reportedAsLost());
     requireSubset("fsck reports unavailable files as lost", Set.of(), lost(health.fsck()));
     cluster.start();
     health.awaitFullRedundancy(workload::requireNoViolation);
@@ -72,27 +72,27 @@ final class BeyondTolerance {
 
   /** Destroys too many disks. Each file must either read correctly or be reported as lost. */
   void destroyTooMany() throws Exception {
-    List<ServerProcess> gone = tooMany();
-    log("destroyed: the disks of " + names(gone));
-    for (ServerProcess m : gone) {
+    List<ServerProcess> victims = chooseVictims();
+    log("destroyed: the disks of " + names(victims));
+    for (ServerProcess m : victims) {
       m.kill();
     }
-    for (ServerProcess m : gone) {
+    for (ServerProcess m : victims) {
       m.destroy(m.disks(), random);
     }
     cluster.start();
     health.acceptBlankDisks();
     health.awaitServing();
     Set<String> unreadable = unreadable();
-    List<String> named = namedAsLost();
-    log(unreadable.size() + " files are lost; reported by the masters: " + named.size());
+    List<String> reported = reportedAsLost();
+    log(unreadable.size() + " files are lost; reported by the masters: " + reported.size());
     Set<String> found = lost(health.fsck());
     requireSubset("Lost but not found by fsck", found, unreadable);
-    requireSubset("Reported as lost by the masters, but not by fsck", found, named);
-    if (named.size() < LISTED) {
-      requireSubset("Lost but not reported by the masters", named, unreadable);
+    requireSubset("Reported as lost by the masters, but not by fsck", found, reported);
+    if (reported.size() < LISTED) {
+      requireSubset("Lost but not reported by the masters", reported, unreadable);
     }
-    for (String path : named) {
+    for (String path : reported) {
       if (!unreadable.contains(path) && workload.canRead(path)) {
         if (!workload.usesPartOfLostChunk(path)) {
           throw new AssertionError("Reported as lost by the masters, but readable: " + path);
@@ -102,7 +102,7 @@ final class BeyondTolerance {
     }
   }
 
-  private List<String> namedAsLost() throws Exception {
+  private List<String> reportedAsLost() throws Exception {
     return health.status().redundancy().lostFiles();
   }
 
@@ -115,11 +115,11 @@ final class BeyondTolerance {
   }
 
   private static void requireSubset(
-      String otherwise, Collection<String> all, Collection<String> some) {
-    Set<String> rest = new TreeSet<>(some);
+      String message, Collection<String> all, Collection<String> subset) {
+    Set<String> rest = new TreeSet<>(subset);
     rest.removeAll(all);
     if (!rest.isEmpty()) {
-      throw new AssertionError(otherwise + ": " + rest);
+      throw new AssertionError(message + ": " + rest);
     }
   }
 
@@ -138,8 +138,8 @@ final class BeyondTolerance {
     return String.join(", ", members.stream().map(ServerProcess::name).toList());
   }
 
-  private void log(String what) {
-    out.println("beyond the tolerance  " + what);
+  private void log(String message) {
+    out.println("beyond the tolerance  " + message);
     out.flush();
   }
 }

@@ -56,7 +56,7 @@ public abstract class CheckedClient implements AutoCloseable {
    *
    * @param answered counts the completed operations of all clients
    * @param masterDeadline the master deadline
-   * @param anything whether {@link #DISK_FAULT_ERRORS} is allowed in addition to {@link
+   * @param diskFaults whether {@link #DISK_FAULT_ERRORS} is allowed in addition to {@link
    *     #CRASH_ERRORS}
    */
   CheckedClient(
@@ -65,7 +65,7 @@ public abstract class CheckedClient implements AutoCloseable {
       long seed,
       AtomicLong answered,
       Duration masterDeadline,
-      boolean anything)
+      boolean diskFaults)
       throws AshlarException {
     this.files =
         AshlarFileSystem.connect(ClientConfig.of(masters).withMasterDeadline(masterDeadline));
@@ -73,7 +73,7 @@ public abstract class CheckedClient implements AutoCloseable {
     this.random = new Random(seed);
     this.answered = answered;
     this.allowedErrors = EnumSet.copyOf(CRASH_ERRORS);
-    if (anything) {
+    if (diskFaults) {
       allowedErrors.addAll(DISK_FAULT_ERRORS);
     }
     files.mkdirs(path, 0755);
@@ -89,18 +89,18 @@ public abstract class CheckedClient implements AutoCloseable {
    */
   public final void step() throws IOException {
     boolean now = faultFree;
-    boolean begins = now && !wasFaultFree; // a handle opened during faults may still fail
+    boolean becameFaultFree = now && !wasFaultFree; // a handle opened during faults may still fail
     wasFaultFree = now;
-    Set<ErrorCode> may = now && !begins ? OVERLOAD_ERRORS : allowedErrors;
+    Set<ErrorCode> allowed = now && !becameFaultFree ? OVERLOAD_ERRORS : allowedErrors;
     try {
-      if (begins) {
+      if (becameFaultFree) {
         release();
       } else {
         act();
       }
       answered.incrementAndGet();
     } catch (AshlarException e) {
-      if (!may.contains(e.code())) {
+      if (!allowed.contains(e.code())) {
         throw new AssertionError(path + ": " + e.code() + ": " + e.getMessage(), e);
       }
       unknown++;

@@ -22,9 +22,9 @@ final class Commands {
         process.destroyForcibly();
         throw new IOException(String.join(" ", command) + " timed out");
       }
-      String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (process.exitValue() != 0) {
-        throw new IOException(String.join(" ", command) + ": " + said.strip());
+        throw new IOException(String.join(" ", command) + ": " + output.strip());
       }
     } catch (InterruptedException e) {
       process.destroyForcibly();

@@ -18,7 +18,7 @@ public final class ErrorLogScanner {
               + "|continues after an error|Exception in thread");
 
   /** Disk errors, also under mapped memory, and memory exhaustion are not bugs. */
-  private static final Pattern OF_MACHINE =
+  private static final Pattern ENVIRONMENT_FAULT =
       Pattern.compile(
           "Input/output error|No space left on device|unsafe memory access|OutOfMemoryError");
 
@@ -33,7 +33,7 @@ public final class ErrorLogScanner {
     }
     String text = Files.readString(log, StandardCharsets.ISO_8859_1); // accepts any bytes
     return Arrays.stream(NEXT_RECORD.split(text))
-        .filter(r -> BUG.matcher(r).find() && !OF_MACHINE.matcher(r).find())
+        .filter(r -> BUG.matcher(r).find() && !ENVIRONMENT_FAULT.matcher(r).find())
         .findFirst();
   }
 }

@@ -30,21 +30,21 @@ final class FaultInjector {
   }
 
   /** Whether this fault can be injected into this server in the current environment. */
-  boolean supports(FaultKind trouble, ServerProcess m) {
-    return (!trouble.needsFaultFs() || m.faultDisk().layer() != null)
-        && (!trouble.needsPartitions() || cluster.network().canCut())
-        && (m.master ? trouble.forMasters() : trouble.forServers())
-        && (trouble != FaultKind.DESTROYED || !workload.hasPendingAction());
+  boolean supports(FaultKind kind, ServerProcess m) {
+    return (!kind.needsFaultFs() || m.faultDisk().layer() != null)
+        && (!kind.needsPartitions() || cluster.network().canCut())
+        && (m.master ? kind.forMasters() : kind.forServers())
+        && (kind != FaultKind.DESTROYED || !workload.hasPendingAction());
   }
 
   /**
    * @param m the target; ignored by cluster-wide faults
    */
-  void injectInto(FaultKind trouble, ServerProcess m) throws IOException {
-    if (trouble.damaging) {
+  void injectInto(FaultKind kind, ServerProcess m) throws IOException {
+    if (kind.damaging) {
       m.allowExit();
     }
-    switch (trouble) {
+    switch (kind) {
       case KILL -> m.kill();
       case STOP -> {
         m.stop();
@@ -193,15 +193,15 @@ final class FaultInjector {
    * Restores links, resumes paused processes, clears disk faults and starts stopped servers. Lost
    * data stays lost.
    *
-   * @param hurt the servers whose disk failed; they are restarted, because they do not reuse it by
-   *     themselves
+   * @param damaged the servers whose disk failed; they are restarted, because they do not reuse it
+   *     by themselves
    */
-  void heal(Set<ServerProcess> hurt) throws IOException {
+  void heal(Set<ServerProcess> damaged) throws IOException {
     cluster.network().heal();
     for (ServerProcess m : cluster.all()) {
       m.resume();
     }
-    for (ServerProcess m : hurt) {
+    for (ServerProcess m : damaged) {
       mustNotUseFailedDisk(m);
     }
     for (ServerProcess m : cluster.all()) {
@@ -209,10 +209,10 @@ final class FaultInjector {
       if (disk != null) {
         disk.heal();
       }
-      if (m.exitedUnexpectedly() && !hurt.contains(m)) {
+      if (m.exitedUnexpectedly() && !damaged.contains(m)) {
         throw new AssertionError(m.name() + " exited unexpectedly\n" + m.logTail());
       }
-      if (hurt.contains(m)) {
+      if (damaged.contains(m)) {
         m.kill();
       }
       m.nextFaultDisk();

@@ -30,9 +30,9 @@ enum FaultKind {
   final String text;
   final boolean damaging;
 
-  FaultKind(String text, boolean hurts) {
+  FaultKind(String text, boolean damaging) {
     this.text = text;
-    this.damaging = hurts;
+    this.damaging = damaging;
   }
 
   /** Whether it needs the fault layer. */

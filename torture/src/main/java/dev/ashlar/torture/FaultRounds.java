@@ -32,11 +32,11 @@ final class FaultRounds {
   private final Plan plan;
   private final Workload workload;
   private final Health health;
-  private final FaultInjector inflictor;
+  private final FaultInjector injector;
   private final Random random;
   private final PrintStream out;
   private final Map<FaultKind, Integer> counts = new EnumMap<>(FaultKind.class);
-  private long begun;
+  private long startNs;
   private int round;
 
   FaultRounds(
@@ -50,7 +50,7 @@ final class FaultRounds {
     this.plan = plan;
     this.workload = workload;
     this.health = health;
-    this.inflictor = new FaultInjector(cluster, workload, random);
+    this.injector = new FaultInjector(cluster, workload, random);
     this.random = random;
     this.out = out;
   }
@@ -58,15 +58,15 @@ final class FaultRounds {
   /** Runs one round, until the cluster is fully redundant again. */
   void run() throws IOException, InterruptedException {
     round++;
-    begun = System.nanoTime();
-    List<ServerProcess> mayHurt = choose();
-    Set<ServerProcess> hurt = new LinkedHashSet<>();
-    int troubles = 2 + random.nextInt(MAX_FAULTS - 1);
-    for (int i = 0; i < troubles; i++) {
-      trouble(mayHurt, hurt);
+    startNs = System.nanoTime();
+    List<ServerProcess> mayDamage = choose();
+    Set<ServerProcess> damaged = new LinkedHashSet<>();
+    int faultCount = 2 + random.nextInt(MAX_FAULTS - 1);
+    for (int i = 0; i < faultCount; i++) {
+      injectRandomFault(mayDamage, damaged);
       idle(200 + random.nextInt(LONGEST_PAUSE_MS));
     }
-    inflictor.heal(hurt);
+    injector.heal(damaged);
     log("faults cleared");
     progress();
     health.awaitFullRedundancy(workload::requireNoViolation);
@@ -94,23 +94,24 @@ final class FaultRounds {
     return chosen;
   }
 
-  private void trouble(List<ServerProcess> mayHurt, Set<ServerProcess> hurt) throws IOException {
+  private void injectRandomFault(List<ServerProcess> mayDamage, Set<ServerProcess> damaged)
+      throws IOException {
     while (true) {
-      FaultKind trouble = FAULT_KINDS.get(random.nextInt(FAULT_KINDS.size()));
-      List<ServerProcess> whom = trouble.damaging ? mayHurt : cluster.all();
-      if (whom.isEmpty()) {
+      FaultKind kind = FAULT_KINDS.get(random.nextInt(FAULT_KINDS.size()));
+      List<ServerProcess> candidates = kind.damaging ? mayDamage : cluster.all();
+      if (candidates.isEmpty()) {
         continue;
       }
-      ServerProcess m = whom.get(random.nextInt(whom.size()));
-      if (!inflictor.supports(trouble, m)) {
+      ServerProcess m = candidates.get(random.nextInt(candidates.size()));
+      if (!injector.supports(kind, m)) {
         continue;
       }
-      log(trouble.isClusterWide() ? trouble.text : m.name() + ": " + trouble.text);
-      counts.merge(trouble, 1, Integer::sum);
-      if (trouble.damaging) {
-        hurt.add(m);
+      log(kind.isClusterWide() ? kind.text : m.name() + ": " + kind.text);
+      counts.merge(kind, 1, Integer::sum);
+      if (kind.damaging) {
+        damaged.add(m);
       }
-      inflictor.injectInto(trouble, m);
+      injector.injectInto(kind, m);
       return;
     }
   }
@@ -136,9 +137,13 @@ final class FaultRounds {
     }
   }
 
-  private void log(String what) {
+  private void log(String message) {
     out.printf(
-        Locale.ROOT, "round %d %+6.1f s  %s%n", round, (System.nanoTime() - begun) / 1e9, what);
+        Locale.ROOT,
+        "round %d %+6.1f s  %s%n",
+        round,
+        (System.nanoTime() - startNs) / 1e9,
+        message);
     out.flush();
   }
 

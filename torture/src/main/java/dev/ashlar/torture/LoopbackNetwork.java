@@ -10,8 +10,8 @@ import java.util.List;
  */
 record LoopbackNetwork(int port, String reason) implements Network {
   @Override
-  public String address(int member, int which) {
-    return "127.0.0.1:" + (port + 2 * member + which);
+  public String address(int member, int portIndex) {
+    return "127.0.0.1:" + (port + 2 * member + portIndex);
   }
 
   @Override

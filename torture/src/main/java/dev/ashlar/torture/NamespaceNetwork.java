@@ -54,8 +54,8 @@ final class NamespaceNetwork implements Network {
     } catch (IOException e) {
       try {
         n.close();
-      } catch (IOException unmade) {
-        e.addSuppressed(unmade);
+      } catch (IOException cleanupFailure) {
+        e.addSuppressed(cleanupFailure);
       }
       throw e;
     }
@@ -119,13 +119,13 @@ final class NamespaceNetwork implements Network {
     cuts.clear();
   }
 
-  private void neighbour(int at, String action, int whose, String... what) throws IOException {
+  private void neighbour(int at, String action, int peer, String... arguments) throws IOException {
     List<String> command = new ArrayList<>(List.of("ip"));
     if (at != CLIENTS) {
       command.addAll(List.of("-n", namespace(at)));
     }
-    command.addAll(List.of("neigh", action, host(whose)));
-    command.addAll(List.of(what));
+    command.addAll(List.of("neigh", action, host(peer)));
+    command.addAll(List.of(arguments));
     command.addAll(List.of("dev", at == CLIENTS ? bridge() : "eth0"));
     Commands.run(command.toArray(String[]::new));
   }

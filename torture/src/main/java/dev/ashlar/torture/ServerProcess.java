@@ -23,7 +23,7 @@ final class ServerProcess implements AutoCloseable {
   private @Nullable Process process;
   private boolean paused;
   private boolean ending;
-  private int weak;
+  private int faultDiskIndex;
 
   /**
    * @param command starts the process
@@ -44,9 +44,9 @@ final class ServerProcess implements AutoCloseable {
   }
 
   /** Replaces this server with a successor from the next start on. */
-  void replaceWith(String successor, List<String> itsCommand) {
+  void replaceWith(String successor, List<String> successorCommand) {
     name = successor;
-    command = List.copyOf(itsCommand);
+    command = List.copyOf(successorCommand);
   }
 
   List<Disk> disks() {
@@ -58,12 +58,12 @@ final class ServerProcess implements AutoCloseable {
    * the rounds count damaged servers.
    */
   Disk faultDisk() {
-    return disks.get(weak);
+    return disks.get(faultDiskIndex);
   }
 
   /** Makes the next disk the target of faults. */
   void nextFaultDisk() {
-    weak = (weak + 1) % disks.size();
+    faultDiskIndex = (faultDiskIndex + 1) % disks.size();
   }
 
   void start() throws IOException {

@@ -40,9 +40,9 @@ public final class StormWorker extends CheckedClient {
     this(masters, path, seed, answered, false);
   }
 
-  StormWorker(String masters, String path, long seed, AtomicLong answered, boolean anything)
+  StormWorker(String masters, String path, long seed, AtomicLong answered, boolean diskFaults)
       throws AshlarException {
-    super(masters, path, seed, answered, Duration.ofSeconds(45), anything);
+    super(masters, path, seed, answered, Duration.ofSeconds(45), diskFaults);
   }
 
   @Override
@@ -76,43 +76,43 @@ public final class StormWorker extends CheckedClient {
     touched.forEach(n -> generation[n]++);
   }
 
-  private Set<Optional<Stamped>> mayBe(String name) {
+  private Set<Optional<Stamped>> allowedStates(String name) {
     return model.getOrDefault(name, Set.of(Optional.empty()));
   }
 
   private void put(String name) throws IOException {
     Stamped content = Stamped.random(random, ++stamp);
-    Set<Optional<Stamped>> either = new HashSet<>(mayBe(name));
-    either.add(Optional.of(content));
+    Set<Optional<Stamped>> outcomes = new HashSet<>(allowedStates(name));
+    outcomes.add(Optional.of(content));
     long parent = directory();
-    model.put(name, either);
+    model.put(name, outcomes);
     content.put(files, parent, name);
     model.put(name, Set.of(Optional.of(content)));
   }
 
   private void delete(String name) throws AshlarException {
-    Set<Optional<Stamped>> before = mayBe(name);
+    Set<Optional<Stamped>> before = allowedStates(name);
     long parent = directory();
-    Set<Optional<Stamped>> either = new HashSet<>(before);
-    either.add(Optional.empty());
-    model.put(name, either);
+    Set<Optional<Stamped>> outcomes = new HashSet<>(before);
+    outcomes.add(Optional.empty());
+    model.put(name, outcomes);
     boolean found = found(() -> files.unlink(parent, name));
-    mustFit(name, before, found);
+    requireConsistent(name, before, found);
     model.put(name, Set.of(Optional.empty()));
   }
 
   private void rename(String from, String to) throws AshlarException {
-    Set<Optional<Stamped>> before = mayBe(from);
-    Set<Optional<Stamped>> target = mayBe(to);
+    Set<Optional<Stamped>> before = allowedStates(from);
+    Set<Optional<Stamped>> target = allowedStates(to);
     long parent = directory();
-    Set<Optional<Stamped>> fromEither = new HashSet<>(before);
-    fromEither.add(Optional.empty());
-    Set<Optional<Stamped>> toEither = new HashSet<>(target);
-    before.stream().filter(Optional::isPresent).forEach(toEither::add);
-    model.put(from, fromEither);
-    model.put(to, toEither);
+    Set<Optional<Stamped>> sourceOutcomes = new HashSet<>(before);
+    sourceOutcomes.add(Optional.empty());
+    Set<Optional<Stamped>> targetOutcomes = new HashSet<>(target);
+    before.stream().filter(Optional::isPresent).forEach(targetOutcomes::add);
+    model.put(from, sourceOutcomes);
+    model.put(to, targetOutcomes);
     boolean found = found(() -> files.rename(parent, from, parent, to, false, false));
-    mustFit(from, before, found);
+    requireConsistent(from, before, found);
     model.put(from, Set.of(Optional.empty()));
     if (found) {
       Set<Optional<Stamped>> moved = new HashSet<>(before);
@@ -139,7 +139,7 @@ public final class StormWorker extends CheckedClient {
     }
   }
 
-  private void mustFit(String name, Set<Optional<Stamped>> before, boolean found) {
+  private void requireConsistent(String name, Set<Optional<Stamped>> before, boolean found) {
     if (before.stream().noneMatch(s -> s.isPresent() == found)) {
       throw new AssertionError(
           path
@@ -163,9 +163,9 @@ public final class StormWorker extends CheckedClient {
       }
       seen = Optional.empty();
     }
-    if (!mayBe(name).contains(seen)) {
+    if (!allowedStates(name).contains(seen)) {
       throw new AssertionError(
-          path + "/" + name + " shows " + seen + " but may only be " + mayBe(name));
+          path + "/" + name + " shows " + seen + " but may only be " + allowedStates(name));
     }
     model.put(name, Set.of(seen));
   }
@@ -182,7 +182,7 @@ public final class StormWorker extends CheckedClient {
           unreadable,
           () -> {
             Stamped seen = Stamped.read(files, entry.attr().inode());
-            if (!mayBe(entry.name()).contains(Optional.of(seen))) {
+            if (!allowedStates(entry.name()).contains(Optional.of(seen))) {
               throw new AssertionError(
                   path
                       + "/"
@@ -190,7 +190,7 @@ public final class StormWorker extends CheckedClient {
                       + " shows "
                       + seen
                       + ", not one of "
-                      + mayBe(entry.name()));
+                      + allowedStates(entry.name()));
             }
           });
     }

@@ -37,19 +37,19 @@ public final class Torture {
   }
 
   /**
-   * Runs at least one round, and more until the time is up. If {@code beyond}, it ends with more
-   * failures than the policy tolerates.
+   * Runs at least one round, and more until the time is up. If {@code exceedTolerance}, it ends
+   * with more failures than the policy tolerates.
    *
    * @return whether all checks passed; a violation is printed
    */
-  public boolean run(long seed, Duration time, boolean beyond) throws IOException {
+  public boolean run(long seed, Duration time, boolean exceedTolerance) throws IOException {
     Plan plan = Plan.of(seed);
     Optional<String> noLayer = FaultFs.unavailableReason();
     out.println("seed " + seed + ": " + plan);
     out.println(
         "disks: "
             + noLayer
-                .map(why -> "plain directories, no disk fault injection: " + why)
+                .map(reason -> "plain directories, no disk fault injection: " + reason)
                 .orElse("on a fault-injecting file system"));
     Files.createDirectories(dir);
     Thread hook = cleanUpOnSignal();
@@ -57,7 +57,7 @@ public final class Torture {
     try (Network network = network(plan)) {
       out.println("network: " + network.description());
       try (TortureCluster cluster = TortureCluster.create(dir, network, program, plan, noLayer)) {
-        return judged(seed, () -> rounds(cluster, plan, time, beyond), cluster);
+        return runAndReport(seed, () -> rounds(cluster, plan, time, exceedTolerance), cluster);
       }
     } finally {
       done.countDown();
@@ -85,7 +85,7 @@ public final class Torture {
     void run() throws Exception;
   }
 
-  private boolean judged(long seed, Run run, TortureCluster cluster) {
+  private boolean runAndReport(long seed, Run run, TortureCluster cluster) {
     try {
       run.run();
       out.println("nothing was violated, seed " + seed);
@@ -114,7 +114,7 @@ public final class Torture {
     }
   }
 
-  private void rounds(TortureCluster cluster, Plan plan, Duration time, boolean beyond)
+  private void rounds(TortureCluster cluster, Plan plan, Duration time, boolean exceedTolerance)
       throws Exception {
     Random random = new Random(plan.seed());
     cluster.start();
@@ -122,18 +122,18 @@ public final class Torture {
       Health health =
           new Health(workload::adminClient, terminal, TortureCluster.disks(cluster.servers()));
       health.awaitFullRedundancy(() -> {});
-      long begun = System.nanoTime();
+      long startNs = System.nanoTime();
       workload.start();
       FaultRounds rounds = new FaultRounds(cluster, plan, workload, health, random, out);
       do {
         rounds.run();
-      } while (System.nanoTime() - begun < time.toNanos());
+      } while (System.nanoTime() - startNs < time.toNanos());
       workload.stop();
       workload.verify();
       health.awaitFullRedundancy(() -> {});
       health.awaitClean(() -> {});
       out.println("all acknowledged data is intact and fully redundant");
-      if (beyond) {
+      if (exceedTolerance) {
         BeyondTolerance end = new BeyondTolerance(cluster, plan, workload, health, random, out);
         end.stopTooMany();
         end.destroyTooMany();
@@ -145,7 +145,7 @@ public final class Torture {
           Locale.ROOT,
           "%d rounds in %.1f minutes: %d operations, %d unknown outcomes, %d histories; %s%n",
           rounds.rounds(),
-          (System.nanoTime() - begun) / 60e9,
+          (System.nanoTime() - startNs) / 60e9,
           workload.answered(),
           workload.unknown(),
           workload.histories(),

@@ -49,16 +49,16 @@ final class TortureCluster implements AutoCloseable {
       Path dir, Network network, ServerCommandFactory program, Plan plan, Optional<String> noLayer)
       throws IOException {
     TortureCluster cluster = new TortureCluster(dir, network, program, plan);
-    boolean made = false;
+    boolean created = false;
     try {
       Files.createDirectories(dir.resolve("logs"));
       for (int i = 0; i < plan.masters() + plan.servers(); i++) {
         cluster.members.add(cluster.member(noLayer.isEmpty(), i));
       }
-      made = true;
+      created = true;
       return cluster;
     } finally {
-      if (!made) {
+      if (!created) {
         cluster.close();
       }
     }

@@ -57,8 +57,8 @@ public final class TortureCommand implements CliCommand {
     """;
   }
 
-  private static Option option(String name, String value, String what) {
-    return Option.builder().longOpt(name).hasArg().argName(value).desc(what).get();
+  private static Option option(String name, String value, String description) {
+    return Option.builder().longOpt(name).hasArg().argName(value).desc(description).get();
   }
 
   @Override

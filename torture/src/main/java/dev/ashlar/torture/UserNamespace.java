@@ -58,10 +58,10 @@ final class UserNamespace {
     }
   }
 
-  private static List<String> command(List<String> what) {
+  private static List<String> command(List<String> arguments) {
     List<String> command = new ArrayList<>(UNSHARE);
     command.addAll(List.of("sh", "-c", SCRIPT, "torture"));
-    command.addAll(what);
+    command.addAll(arguments);
     return command;
   }
 

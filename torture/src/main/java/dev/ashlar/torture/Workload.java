@@ -114,7 +114,7 @@ final class Workload implements AutoCloseable {
     List<Thread> each = new ArrayList<>();
     for (int i = 0; i < HISTORY_CLIENTS; i++) {
       int client = i;
-      Random mine = new Random(random.nextLong());
+      Random threadRandom = new Random(random.nextLong());
       each.add(
           Thread.ofPlatform()
               .name("torture-history-" + i)
@@ -122,7 +122,7 @@ final class Workload implements AutoCloseable {
               .start(() -> {
                 try {
                   for (int n = 0; n < HISTORY_EACH && !stopping; n++) {
-                    history.once(client, connections.get(client), mine);
+                    history.once(client, connections.get(client), threadRandom);
                     answered.incrementAndGet();
                   }
                 } catch (Throwable t) {
@@ -212,8 +212,9 @@ final class Workload implements AutoCloseable {
             var _ = adminClient().admin().administer(action, List.of(arguments));
           } catch (AshlarException e) {
             // The target of a transfer may have been replaced or be behind, and must then not lead.
-            boolean cannot = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.INVALID;
-            if (!cannot && !CheckedClient.CRASH_ERRORS.contains(e.code())) {
+            boolean invalidTarget =
+                e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.INVALID;
+            if (!invalidTarget && !CheckedClient.CRASH_ERRORS.contains(e.code())) {
               failure.compareAndSet(null, new AssertionError("masters " + action + ": " + e, e));
             }
           }

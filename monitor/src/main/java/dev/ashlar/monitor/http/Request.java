@@ -22,8 +22,8 @@ public record Request(
     return parameters.getOrDefault(name, List.of());
   }
 
-  public String value(String name, String otherwise) {
-    return values(name).isEmpty() ? otherwise : values(name).getFirst();
+  public String value(String name, String defaultValue) {
+    return values(name).isEmpty() ? defaultValue : values(name).getFirst();
   }
 
   /** Empty if the header is absent. */

@@ -227,18 +227,18 @@ final class DirectoryTree {
    * Loses unsynced changes and forgets all nodes. Call it after the unmount, when no request can
    * arrive.
    */
-  synchronized void powerCut(PowerCut how, RandomGenerator random, long writtenBack) {
+  synchronized void powerCut(PowerCut mode, RandomGenerator random, long writtenBack) {
     for (Node node : inOrder(nodes.values())) {
       synchronized (node) {
         if (!node.directory && !node.unsynced.isClean() && exists(path(node))) {
           int fd = Libc.open(path(node), Libc.O_RDWR, 0);
-          node.unsynced.powerCut(fd, how, random, writtenBack);
+          node.unsynced.powerCut(fd, mode, random, writtenBack);
           Libc.close(fd);
         }
         close(node);
       }
     }
-    journal.powerCut(how, random, writtenBack);
+    journal.powerCut(mode, random, writtenBack);
     nodes.clear();
     nextNode = ROOT;
     add(null, "", Libc.stat(lower));

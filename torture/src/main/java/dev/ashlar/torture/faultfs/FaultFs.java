@@ -190,7 +190,7 @@ public final class FaultFs implements AutoCloseable {
    * Simulates a power cut: unmounts by force and loses unsynced changes. Kill the processes first,
    * or they see I/O errors.
    */
-  public void powerCut(PowerCut how, RandomGenerator random) throws IOException {
+  public void powerCut(PowerCut mode, RandomGenerator random) throws IOException {
     FuseDevice d = device;
     if (d == null) {
       throw new IllegalStateException("There is no power");
@@ -199,7 +199,7 @@ public final class FaultFs implements AutoCloseable {
     device = null;
     d.close();
     try {
-      names.powerCut(how, random, System.nanoTime() - WRITE_BACK_NS);
+      names.powerCut(mode, random, System.nanoTime() - WRITE_BACK_NS);
     } catch (Errno e) {
       throw new IOException("Cannot undo what was not synced: " + e.getMessage(), e);
     }

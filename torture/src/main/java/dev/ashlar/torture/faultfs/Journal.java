@@ -82,13 +82,13 @@ final class Journal {
    *
    * @param writtenBack changes before this time, in ns, are durable without a sync
    */
-  void powerCut(PowerCut how, RandomGenerator random, long writtenBack) {
+  void powerCut(PowerCut mode, RandomGenerator random, long writtenBack) {
     int old = 0;
     while (old < entries.size() && entries.get(old).since < writtenBack) {
       old++;
     }
     commit(old);
-    int kept = how == PowerCut.LOSE_ALL ? 0 : random.nextInt(entries.size() + 1);
+    int kept = mode == PowerCut.LOSE_ALL ? 0 : random.nextInt(entries.size() + 1);
     while (entries.size() > kept) {
       undo(entries.removeLast().change);
     }

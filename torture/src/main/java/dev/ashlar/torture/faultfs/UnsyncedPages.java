@@ -106,9 +106,9 @@ final class UnsyncedPages {
    *
    * @param writtenBack changes before this time, in ns, are durable without a sync
    */
-  void powerCut(int fd, PowerCut how, RandomGenerator random, long writtenBack) {
+  void powerCut(int fd, PowerCut mode, RandomGenerator random, long writtenBack) {
     long size = Libc.stat(fd).size();
-    long left = sizeSince < writtenBack ? size : sizeAfter(how, random, size);
+    long left = sizeSince < writtenBack ? size : sizeAfter(mode, random, size);
     Libc.truncate(fd, left);
     for (Map.Entry<Long, Before> e : pages.entrySet()) {
       long at = e.getKey() * PAGE;
@@ -116,7 +116,7 @@ final class UnsyncedPages {
       if (at >= left || (!cutOff && e.getValue().since < writtenBack)) {
         continue;
       }
-      int fate = how == PowerCut.LOSE_ALL || cutOff ? 0 : random.nextInt(3);
+      int fate = mode == PowerCut.LOSE_ALL || cutOff ? 0 : random.nextInt(3);
       if (fate == 0) {
         restore(fd, at, e.getValue().media, left);
       } else if (fate == 1) {
@@ -126,8 +126,8 @@ final class UnsyncedPages {
     synced();
   }
 
-  private long sizeAfter(PowerCut how, RandomGenerator random, long size) {
-    int fate = how == PowerCut.LOSE_ALL || size == mediaSize ? 0 : random.nextInt(3);
+  private long sizeAfter(PowerCut mode, RandomGenerator random, long size) {
+    int fate = mode == PowerCut.LOSE_ALL || size == mediaSize ? 0 : random.nextInt(3);
     return switch (fate) {
       case 0 -> mediaSize;
       case 1 -> size;
