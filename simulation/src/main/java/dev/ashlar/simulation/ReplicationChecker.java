@@ -4,6 +4,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -101,6 +102,7 @@ final class ReplicationChecker {
   /** Returns the lease epoch that a command requires, or 0. */
   private static long epoch(Command c) {
     return switch (c) {
+      case CommitFiles m -> m.epoch();
       case Command.Commit m -> m.epoch();
       case Command.CommitPack m -> m.epoch();
       case Command.Truncate m -> m.epoch();

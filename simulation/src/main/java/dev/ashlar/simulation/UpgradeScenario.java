@@ -3,7 +3,6 @@ package dev.ashlar.simulation;
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -75,8 +74,7 @@ final class UpgradeScenario {
   void requireMigrated() {
     MasterMachine leader = cluster.leader();
     if (leader != null
-        && !holds(
-            leader, t -> t.level() == FeatureLevel.LATEST && Level1.unmigratedChunks(t, 1) == 0)) {
+        && !holds(leader, t -> t.level() == FeatureLevel.LATEST && t.unmigratedChunks(1) == 0)) {
       throw new Violation("The migration to extents did not finish");
     }
     if (leader != null && !holds(leader, UpgradeScenario::digestsMatchRows)) {

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -200,6 +201,7 @@ public final class JournalGate {
     boolean mayDelete =
         switch (command) {
           case Command.Unlink _, Command.Rename _, Command.CommitPack _ -> true;
+          case CommitFiles m -> m.files().stream().anyMatch(file -> file.name() != null);
           case Command.Commit m -> m.link().replace();
           case ExtentCommand.CommitExtents m -> m.link().replace();
           default -> false;

@@ -172,7 +172,7 @@ public final class Leader {
             () -> new ClusterStatusBuilder(config, metadata).of(this),
             Instant.ofEpochMilli(metadata.world().wallMs())));
     content = new ContentService(metadata, leases);
-    contentMaintenance = new ContentMaintenance(metadata, leases.versionPins());
+    contentMaintenance = new ContentMaintenance(metadata, leases.pins());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
     digestAudit = new DigestAudit(metadata);
@@ -229,7 +229,7 @@ public final class Leader {
   }
 
   public RestrictedContent contentFor(Caller caller) {
-    return new RestrictedContent(metadata, liveness, leases.versionPins(), tokenIssuer, caller);
+    return new RestrictedContent(metadata, liveness, leases.pins(), tokenIssuer, caller);
   }
 
   public JournalService journals() {

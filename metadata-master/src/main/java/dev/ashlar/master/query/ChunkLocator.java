@@ -13,6 +13,7 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
@@ -179,6 +180,9 @@ public final class ChunkLocator {
           new PosixReply.SmallFilesCommitted(s.outcomes(), forWriting(s.next(), view, tokens));
       case JournalReply.JournalOpened j ->
           new JournalReply.JournalOpened(forWriting(j.place(), view, tokens));
+      case ExtentReply.FilesCommitted c ->
+          new ExtentReply.FilesCommitted(
+              c.outcomes(), c.usage(), forWriting(c.next(), view, tokens));
       case Committed c -> new Committed(c.attr(), c.usage(), forWriting(c.next(), view, tokens));
       default -> reply;
     };

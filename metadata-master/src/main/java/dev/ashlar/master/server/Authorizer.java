@@ -21,6 +21,7 @@ import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -159,6 +160,8 @@ final class Authorizer {
       audit.denial(r, e.detail());
     } else if (reply instanceof MasterReply.Packed packed && r.identity() != null) {
       packed.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
+    } else if (reply instanceof ExtentReply.FilesCommitted files && r.identity() != null) {
+      files.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
     }
   }
 }

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -272,10 +273,12 @@ final class MasterRequestHandler implements RpcHandler {
     }
     Command command = Authorizer.prepare(r, s, node.metadata(), leader);
     switch (command) {
+      case CommitFiles c when c.next().count() == 0 -> propose(r, s, c, node, leader);
       case Command.CommitPack p when !p.next() -> propose(r, s, p, node, leader);
       case ExtentCommand.CommitExtents c when c.next().count() == 0 ->
           propose(r, s, c, node, leader);
-      case Command.Stage _,
+      case CommitFiles _,
+          Command.Stage _,
           Command.Allocate _,
           Command.CommitPack _,
           ExtentCommand.AllocateChunks _,

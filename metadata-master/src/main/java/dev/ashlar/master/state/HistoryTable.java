@@ -128,7 +128,7 @@ public final class HistoryTable {
 
   /** Prepares the rows of a backup for new masters: read-only, and without the old roster. */
   public static void markRestored(WriteTxn txn, long backupTimeMs) {
-    Changes c = new Changes(txn, 0);
+    Changes c = new MetadataState().begin(txn, 0);
     c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
     c.put(
         Table.RECOVERY.key(),

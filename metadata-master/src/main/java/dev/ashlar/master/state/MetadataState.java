@@ -3,8 +3,8 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
-import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.ExtentCommands;
+import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.JournalCommands;
 import dev.ashlar.master.state.content.LeaseTable;
@@ -23,6 +23,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
@@ -61,7 +62,7 @@ public final class MetadataState {
   public Message apply(WriteTxn txn, LogCommand command, long timeNs) {
     Supplier<Changes> begin =
         () -> {
-          Changes changes = new Changes(txn, timeNs, budget);
+          Changes changes = begin(txn, timeNs);
           changes.owner(Continuations.ownerOf(command));
           return changes;
         };
@@ -71,6 +72,11 @@ public final class MetadataState {
           Sessions.apply(new Tables(txn), a.command(), a.caller(), begin);
       default -> decide(begin, changes -> applyLeaderCommand(changes, command));
     };
+  }
+
+  /** Starts the changes of one command. */
+  public Changes begin(WriteTxn txn, long timeNs) {
+    return new Changes(txn, timeNs, budget, Level1::new);
   }
 
   /** The logic of one command, which writes its changes and returns its reply. */
@@ -112,7 +118,7 @@ public final class MetadataState {
     Namespace namespace = new Namespace(c, names);
     Staging staging = new Staging(c);
     WriterCommands writers = new WriterCommands(c, leases, contents, names, staging);
-    Commits commits = new Commits(c, leases, contents, names);
+    Level1 old = new Level1(c);
     Message reply =
         switch (command) {
           case Command.OpenSession _ -> new MasterReply.Done();
@@ -122,13 +128,16 @@ public final class MetadataState {
           case Command.Mknod m -> writers.mknod(m);
           case Command.Stage m -> writers.stage(client, m);
           case Command.AcquireLease m -> writers.acquire(client, m.inode());
-          case Command.Allocate m -> writers.allocate(client, m);
-          case Command.Commit m -> Level1.commit(c, names, client, m);
-          case Command.CommitPack m -> Level1.commitPack(c, names, client, m);
+          case CommitFiles m -> new FileCommits(c, names, client).apply(m);
+          case Command.Allocate m -> old.allocate(client, m);
+          case Command.Commit m -> old.commit(names, client, m);
+          case Command.CommitPack m -> old.commit(names, client, m);
+          case ExtentCommand.CommitExtents m -> old.commit(names, client, m);
+          case PosixCommand.CommitSmallFiles m -> old.commit(names, client, m);
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);
-          case ExtentCommand m -> new ExtentCommands(c, leases, staging, commits).apply(client, m);
+          case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);
           case Command.Rmdir m -> namespace.rmdir(m);
@@ -138,9 +147,7 @@ public final class MetadataState {
           case Command.SetAttr m -> new Attributes(c).set(m);
           case Command.SetXattr m -> new Attributes(c).setXattr(m);
           case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
-          case PosixCommand m ->
-              new PosixCommands(c, writers, new ExtentCommands(c, leases, staging, commits))
-                  .apply(client, m);
+          case PosixCommand m -> new PosixCommands(c, writers).apply(client, m);
         };
     ChangeLog.record(c, client, command, reply, names.changed());
     return reply;
@@ -157,7 +164,7 @@ public final class MetadataState {
       case ContentLogCommand.RaiseLevel m -> c.raiseLevel(m.level());
       case ContentLogCommand.Migrate m -> {
         c.requireLevel(FeatureLevel.EXTENTS, "Migration");
-        Level1.migrateStep(c, m.rows());
+        new Level1(c).migrateStep(m.rows());
       }
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
@@ -198,7 +205,7 @@ public final class MetadataState {
       case LogCommand.RegisterMaster m -> Roster.register(c, m);
       case HistoryCommand m -> HistoryTable.apply(c, m);
       case LogCommand.RetireMaster m -> Roster.retire(c, m);
-      case LogCommand.DropOrphan m -> Level1.dropOrphan(c, m.inode());
+      case LogCommand.DropOrphan m -> new Level1(c).dropOrphan(m.inode());
       case LogCommand.Tick _ -> {}
     }
     return new MasterReply.Done();

@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -81,12 +82,10 @@ final class Sessions {
 
   private static Message execute(Changes changes, ClientCommand c, @Nullable Caller caller) {
     changes.caller(caller);
-    return caller == null || !caller.isRestricted()
-        ? MetadataState.applyClientCommand(changes, c.client(), c.command())
-        : new CommandGuard(changes, caller, c.client())
-            .apply(
-                c.command(),
-                permitted -> MetadataState.applyClientCommand(changes, c.client(), permitted));
+    CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
+    Function<Command, Message> apply =
+        command -> MetadataState.applyClientCommand(changes, c.client(), command);
+    return guard == null ? apply.apply(c.command()) : guard.apply(c.command(), apply);
   }
 
   private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {

@@ -155,7 +155,7 @@ final class BoundedEntriesTest {
     World.done(w.ask(new Command.Rename(Attr.ROOT, "f", deep, "f", false, false)));
     Caller user = Caller.of(PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7));
     try (WriteTxn txn = w.store.write()) {
-      Changes c = new Changes(txn, w.nowNs);
+      Changes c = w.state.begin(txn, w.nowNs);
       c.caller(user);
       assertFalse(Permissions.relocatable(c).test(inode));
     }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -17,6 +18,9 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentCommand.Relocate;
@@ -24,6 +28,7 @@ import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
 import dev.ashlar.protocol.message.ExtentReply.Extent;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.MasterReply;
@@ -195,7 +200,14 @@ final class ExtentHistoryTest {
                     file.inode, file.lease.epoch(), file.content.length * UNIT, 0)));
       }
       case 4 -> unlink(file);
-      case 5, 6, 7 -> overwrite(file);
+      case 5, 6 -> overwrite(file);
+      case 7 -> {
+        if (hasCommitFiles()) {
+          rewriteInPack(file);
+        } else {
+          overwrite(file);
+        }
+      }
       case 8, 9 -> cloneInto(file);
       case 10, 11 -> {
         Relocate relocate = x.compact(file.inode, random.nextInt(3));
@@ -290,13 +302,49 @@ final class ExtentHistoryTest {
       at += length;
     }
     file.content = Arrays.copyOf(file.content, 30 + random.nextInt(30));
-    x.ask(
-        Committed.class,
-        ExtentWorld.commit(
-            file.lease,
-            file.content.length * UNIT,
-            List.of(x.write(file.lease, anyPolicy(), 7, units)),
-            edits));
+    List<CommittedChunk> chunks = List.of(x.write(file.lease, anyPolicy(), 7, units));
+    long size = file.content.length * UNIT;
+    if (hasCommitFiles() && random.nextBoolean()) {
+      x.ask(FilesCommitted.class, ExtentWorld.commit(file.lease, size, chunks, edits, null));
+    } else {
+      x.ask(Committed.class, ExtentWorld.commit(file.lease, size, chunks, edits));
+    }
+  }
+
+  private boolean hasCommitFiles() {
+    return w.tables(Tables::level) >= FeatureLevel.STEPWISE;
+  }
+
+  /**
+   * One pack replaces the content of a file, and creates another with an xattr in a new directory.
+   */
+  private void rewriteInPack(File file) {
+    long[] units = x.units(8);
+    file.content = Arrays.copyOfRange(units, 3, 3 + random.nextInt(6));
+    CommitFiles.Name name =
+        new CommitFiles.Name(
+            Attr.ROOT,
+            List.of("d" + names++),
+            0755,
+            "f",
+            CommitFiles.Condition.ABSENT,
+            List.of(new CommitFiles.Xattr("user.a", new byte[1])));
+    CommitFiles.Leased old =
+        new CommitFiles.Leased(file.inode, file.lease.epoch(), ExtentCommand.LATEST, false);
+    Attr created =
+        x.ask(
+                FilesCommitted.class,
+                x.pack(
+                    units,
+                    CommitFiles.File.packed(
+                        new CommitFiles.Created(0644, 0, 0, ""), 0, 0, 3 * UNIT, 0, name),
+                    CommitFiles.File.packed(old, 0, 3 * UNIT, file.content.length * UNIT, 0, null)))
+            .attr();
+    checkRead(new Version(new Pin(created.inode(), created.version()), Arrays.copyOf(units, 3)));
+    World.done(
+        w.ask(
+            new Command.Unlink(
+                w.query(q -> q.lookup(Attr.ROOT, name.directories().getFirst())).inode(), "f")));
   }
 
   private void cloneInto(File file) {

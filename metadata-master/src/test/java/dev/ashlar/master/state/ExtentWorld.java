@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.leader.content.ReclaimPlanner;
-import dev.ashlar.master.leader.lease.VersionPins;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
@@ -13,6 +13,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
@@ -48,7 +49,7 @@ final class ExtentWorld implements AutoCloseable {
   static final long TERM_NS = 15_000_000_000L;
 
   final World w;
-  VersionPins pins;
+  ReadPins pins;
   private ReclaimPlanner planner;
   private final Map<List<Long>, long[]> written = new HashMap<>();
   private long lastUnit;
@@ -61,7 +62,7 @@ final class ExtentWorld implements AutoCloseable {
   }
 
   void failOver() {
-    pins = new VersionPins(TERM_NS, () -> w.nowNs);
+    pins = new ReadPins(TERM_NS, () -> w.nowNs);
     planner = new ReclaimPlanner(pins);
   }
 
@@ -134,6 +135,37 @@ final class ExtentWorld implements AutoCloseable {
         0,
         Command.Link.NONE,
         false,
+        Allocation.NONE);
+  }
+
+  /** The commit of the one file that the chunks are staged under. */
+  static CommitFiles commit(
+      MasterReply.Opened file,
+      long size,
+      List<CommittedChunk> chunks,
+      List<Edit> edits,
+      CommitFiles.Name name) {
+    long inode = file.attr().inode();
+    CommitFiles.Leased target =
+        new CommitFiles.Leased(inode, file.epoch(), ExtentCommand.LATEST, false);
+    return new CommitFiles(
+        inode,
+        file.epoch(),
+        0,
+        chunks,
+        List.of(new CommitFiles.File(target, edits, size, 0, name)),
+        Allocation.NONE);
+  }
+
+  /** The commit of a pack whose chunk, in slot 0, has these units. */
+  CommitFiles pack(long[] units, CommitFiles.File... files) {
+    MasterReply.Opened staging = stage(1);
+    return new CommitFiles(
+        staging.attr().inode(),
+        staging.epoch(),
+        0,
+        List.of(seal(staging.chunks().getFirst(), units)),
+        List.of(files),
         Allocation.NONE);
   }
 

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.extent.ExtentView;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -29,9 +28,9 @@ final class Level1ReplayTest {
         WriteTxn txn = store.write()) {
       RecordedLog.replay(1, state, txn);
       Map<Long, List<ExtentRow>> before = extents(txn);
-      assertTrue(Level1.unmigratedChunks(new Tables(txn), 10) > 5);
+      assertTrue(new Tables(txn).unmigratedChunks(10) > 5);
       state.apply(txn, new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS), 0);
-      while (Level1.unmigratedChunks(new Tables(txn), 1) > 0) {
+      while (new Tables(txn).unmigratedChunks(1) > 0) {
         state.apply(txn, new ContentLogCommand.Migrate(2), 0);
         Invariants.check(txn);
         assertEquals(before, extents(txn));

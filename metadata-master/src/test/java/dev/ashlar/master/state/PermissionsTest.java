@@ -21,8 +21,10 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -120,6 +122,57 @@ class PermissionsTest {
     ok(ROOT, new Command.HardLink(secret, app, "shared"));
     ok(APP, xattr(secret, "user.a"));
     ok(ALICE, xattr(secret, "user.a"));
+  }
+
+  @Test
+  void aCommitCreatesOnlyWhatItsCallerCouldCreateStepByStep() {
+    ok(ROOT, chmod(Attr.ROOT, 01777));
+    mknod(BOB, tmp, "bobs", 0666);
+    for (boolean staged : new boolean[] {false, true}) {
+      for (String path :
+          List.of(
+              "srv/new/f",
+              "srv/app2/f",
+              "srv/app2/new/f",
+              "srv/app2/secret/f",
+              "tmp/bobs",
+              ".volumes/db")) {
+        assertEquals(
+            ErrorCode.PERMISSION, commit(ALICE, path, "user.a", staged).refusal().code(), path);
+      }
+      assertEquals(
+          ErrorCode.PERMISSION, commit(ALICE, "tmp/d/f", "trusted.a", staged).refusal().code());
+      assertEquals(ErrorCode.PERMISSION, commit(APP, "tmp/d/f", "user.a", staged).refusal().code());
+      assertEquals(1, commit(APP, "srv/app/d/f", "user.a", staged).attr().links());
+      assertEquals(
+          ALICE.uid(), commit(ALICE, "tmp/" + staged + "/f", "user.a", staged).attr().uid());
+      assertEquals(ALICE.uid(), w.query(q -> q.lookup(tmp, "" + staged)).uid());
+    }
+  }
+
+  private MasterReply.PackedOutcome commit(
+      Caller caller, String path, String xattr, boolean staged) {
+    List<String> names = List.of(path.split("/"));
+    CommitFiles.Name name =
+        new CommitFiles.Name(
+            Attr.ROOT,
+            names.subList(0, names.size() - 1),
+            0755,
+            names.getLast(),
+            CommitFiles.Condition.ANY,
+            List.of(new CommitFiles.Xattr(xattr, new byte[1])));
+    CommitFiles.File empty =
+        CommitFiles.File.packed(new CommitFiles.Created(0644, 0, 0, ""), 0, 0, 0, 0, name);
+    Message reply =
+        send(
+            caller,
+            staged
+                ? ExtentWorld.commit(stage(caller), 0, List.of(), List.of(), name)
+                : new CommitFiles(
+                    0, 0, 0, List.of(), List.of(empty), ExtentCommand.Allocation.NONE));
+    return reply instanceof ErrorReply refusal
+        ? new MasterReply.PackedOutcome(null, refusal)
+        : ((ExtentReply.FilesCommitted) reply).outcomes().getFirst();
   }
 
   @Test

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -77,6 +78,7 @@ public final class RoleTable {
         Command.AcquireLease.class,
         Command.Allocate.class,
         Command.Commit.class,
+        CommitFiles.class,
         Command.ReleaseLease.class,
         Command.BreakLease.class,
         Command.Truncate.class,

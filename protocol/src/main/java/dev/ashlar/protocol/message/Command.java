@@ -9,7 +9,8 @@ import java.util.List;
  */
 public sealed interface Command {
   /** Commands that are declared in other files. */
-  sealed interface Extension extends Command permits ExtentCommand, JournalCommand, PosixCommand {}
+  sealed interface Extension extends Command
+      permits CommitFiles, ExtentCommand, JournalCommand, PosixCommand {}
 
   /**
    * A client's first command: creates the session that deduplicates its retries. Answered by {@link
@@ -40,8 +41,8 @@ public sealed interface Command {
       implements Command {}
 
   /**
-   * Makes a file without a name, leased to the caller, that nobody sees until a {@link Commit}
-   * links it; it vanishes with its lease. Answered by Opened; with {@code chunks} > 0 the first
+   * Makes a file without a name, leased to the caller, that nobody sees until {@link CommitFiles}
+   * names it; it vanishes with its lease. Answered by Opened; with {@code chunks} > 0 the first
    * chunks are allocated in the same step.
    *
    * @param policyParent directory whose policy it inherits if {@code policy} is empty
@@ -79,8 +80,9 @@ public sealed interface Command {
       implements Command {}
 
   /**
-   * Moves the file and all these chunks to their next version at once; refused whole if lease,
-   * epoch, versions or groups are not what the writer believes. Answered by AttrReply.
+   * The commit of feature level 1; later levels have {@link CommitFiles}. Moves the file and all
+   * these chunks to their next version at once; refused whole if lease, epoch, versions or groups
+   * are not what the writer believes. Answered by AttrReply.
    *
    * @param size new size of the file
    * @param link if parent is not 0: also give the (staged) file this name, replacing a file of that
@@ -104,10 +106,10 @@ public sealed interface Command {
   }
 
   /**
-   * Creates many small files at once. Their bytes are concatenated in the only chunk of a staged
-   * file, which becomes a {@link FileType#PACK}: it has no name and is deleted with its last file.
-   * Each file succeeds or fails separately; all fail only if the chunk cannot be committed.
-   * Answered by {@link MasterReply.Packed}.
+   * Creates many small files at once, where {@link CommitFiles} is not available. Their bytes are
+   * concatenated in the only chunk of a staged file, which becomes a {@link FileType#PACK}: it has
+   * no name and is deleted with its last file. Each file succeeds or fails separately; all fail
+   * only if the chunk cannot be committed. Answered by {@link MasterReply.Packed}.
    *
    * @param inode the staged file, whose lease ends; 0 if all files are empty
    * @param chunks its chunk 0; empty if inode is 0

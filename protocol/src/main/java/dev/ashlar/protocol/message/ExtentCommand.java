@@ -71,9 +71,10 @@ public sealed interface ExtentCommand extends Command.Extension {
       implements ExtentCommand {}
 
   /**
-   * Publishes the next version of a file, or changes nothing. Edits apply in order, so later ones
-   * win; then the file is cut or extended to {@code size}. A listed chunk that no extent refers to
-   * is deleted. Answered by {@link ExtentReply.Committed}.
+   * The form of {@link CommitFiles} for one file at feature levels 2 and 3. Publishes its next
+   * version, or changes nothing. Edits apply in order, so later ones win; then the file is cut or
+   * extended to {@code size}. A listed chunk that no extent refers to is deleted. Answered by
+   * {@link ExtentReply.Committed}.
    *
    * @param baseVersion CONFLICT if the content changed after this version; {@link #LATEST} for any
    * @param parts how many {@link StageEdits} parts precede the chunks and edits given here

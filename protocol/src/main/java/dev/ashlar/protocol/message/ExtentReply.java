@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Replies to {@link ExtentCommand} and {@link ExtentRequest}. */
@@ -55,6 +56,26 @@ public sealed interface ExtentReply extends MasterReply.Content {
    */
   @Tag(1051)
   record Committed(Attr attr, Usage usage, List<ChunkPlace> next) implements ExtentReply {}
+
+  /**
+   * @param outcomes one for each file of a {@link CommitFiles}, in order
+   * @param usage that of the only file; null for a pack
+   * @param next the newly staged chunks; empty if none were requested or could be placed
+   */
+  @Tag(3011)
+  record FilesCommitted(
+      List<MasterReply.PackedOutcome> outcomes, @Nullable Usage usage, List<ChunkPlace> next)
+      implements ExtentReply {
+    /** The reply to a commit that is not a pack. */
+    public static FilesCommitted of(Attr attr, Usage usage, List<ChunkPlace> next) {
+      return new FilesCommitted(List.of(new MasterReply.PackedOutcome(attr, null)), usage, next);
+    }
+
+    /** The file of a commit that is not a pack. */
+    public Attr attr() {
+      return Objects.requireNonNull(outcomes.getFirst().attr());
+    }
+  }
 
   /**
    * @param length how much of the requested range was cloned

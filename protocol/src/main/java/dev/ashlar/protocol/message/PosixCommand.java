@@ -84,8 +84,9 @@ public sealed interface PosixCommand extends Command.Extension {
       implements PosixCommand {}
 
   /**
-   * Publishes small files that share a chunk, which is staged under the lease on {@code inode}.
-   * Each file succeeds or fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
+   * The form of {@link CommitFiles} for a pack at feature levels 2 and 3. Publishes small files
+   * that share a chunk, which is staged under the lease on {@code inode}. Each file succeeds or
+   * fails by itself. Answered by {@link PosixReply.SmallFilesCommitted}.
    */
   @Tag(1607)
   record CommitSmallFiles(

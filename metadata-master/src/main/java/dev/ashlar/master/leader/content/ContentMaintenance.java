@@ -1,10 +1,9 @@
 package dev.ashlar.master.leader.content;
 
-import dev.ashlar.master.leader.lease.VersionPins;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
@@ -28,7 +27,7 @@ public final class ContentMaintenance {
   private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
   private boolean migrating;
 
-  public ContentMaintenance(Metadata metadata, VersionPins pins) {
+  public ContentMaintenance(Metadata metadata, ReadPins pins) {
     this.metadata = metadata;
     planner = new ReclaimPlanner(pins);
   }
@@ -42,7 +41,7 @@ public final class ContentMaintenance {
       commands.addAll(metadata.read(txn -> planner.plan(new Tables(txn))));
     }
     if (metadata.level() >= FeatureLevel.EXTENTS) {
-      int steps = metadata.read(txn -> Level1.unmigratedChunks(new Tables(txn), MIGRATION_STEPS));
+      int steps = metadata.read(txn -> new Tables(txn).unmigratedChunks(MIGRATION_STEPS));
       commands.addAll(Collections.nCopies(steps, new ContentLogCommand.Migrate(MIGRATION_ROWS)));
       if (migrating != (steps > 0)) {
         migrating = !migrating;

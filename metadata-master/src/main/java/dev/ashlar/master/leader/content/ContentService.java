@@ -1,14 +1,13 @@
 package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.lease.LeaseMonitor;
-import dev.ashlar.master.leader.lease.VersionPins;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Tables;
@@ -48,13 +47,13 @@ public final class ContentService {
 
   private final Metadata metadata;
   private final LeaseMonitor leases;
-  private final VersionPins pins;
+  private final ReadPins pins;
   private final FeatureUpgrade upgrade;
 
   public ContentService(Metadata metadata, LeaseMonitor leases) {
     this.metadata = metadata;
     this.leases = leases;
-    pins = leases.versionPins();
+    pins = leases.pins();
     upgrade = new FeatureUpgrade(metadata, metadata.world()::nanoTime);
   }
 
@@ -170,7 +169,7 @@ public final class ContentService {
     if (t.level() < FeatureLevel.EXTENTS) {
       return new FeatureReply.Features(t.level(), FeatureLevel.LATEST, false, t.cluster().chunks());
     }
-    int remaining = Level1.unmigratedChunks(t, FeatureReply.MAX_COUNTED);
+    int remaining = t.unmigratedChunks(FeatureReply.MAX_COUNTED);
     return new FeatureReply.Features(t.level(), FeatureLevel.LATEST, remaining > 0, remaining);
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
@@ -22,6 +23,7 @@ public final class ExtentAllocations {
       case AllocateChunks a ->
           new AllocateChunks(
               a.inode(), a.epoch(), placed(a.allocation(), chooser, true), a.discardSlots());
+      case CommitFiles c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case CommitExtents c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case PosixCommand.CommitSmallFiles c ->
           c.withNext(placedIfPossible(c.next(), metadata, chooser));

@@ -3,6 +3,7 @@ package dev.ashlar.master.leader.content;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.content.Staging;
+import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -59,7 +60,7 @@ public final class FixedChunkAllocations {
 
   private boolean needsGroups(Command.Allocate a) {
     for (int i = 0; i < a.count(); i++) {
-      if (Staging.base(t, a.inode(), a.first() + i, a.fresh(), ANY_GROUP) == null) {
+      if (!Level1.extendsChunk(t, a.inode(), a.first() + i, a.fresh(), ANY_GROUP)) {
         return true;
       }
     }
@@ -72,7 +73,7 @@ public final class FixedChunkAllocations {
       return false;
     }
     for (int i = 0; i < a.count(); i++) {
-      if (Staging.base(t, a.inode(), a.first() + i, a.fresh(), 0) == null) {
+      if (!Level1.extendsChunk(t, a.inode(), a.first() + i, a.fresh(), 0)) {
         return false;
       }
     }

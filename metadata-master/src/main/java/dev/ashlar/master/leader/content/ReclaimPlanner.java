@@ -1,6 +1,6 @@
 package dev.ashlar.master.leader.content;
 
-import dev.ashlar.master.leader.lease.VersionPins;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.extent.Reclamation;
@@ -28,11 +28,11 @@ import java.util.TreeMap;
 public final class ReclaimPlanner {
   private static final int ROWS_PER_CALL = 16 * Reclamation.ROWS_PER_COMMAND;
 
-  private final VersionPins pins;
+  private final ReadPins pins;
   private byte[] retiredCursor = Table.RETIRED_EXTENTS.key();
   private byte[] deletedCursor = Table.DELETED_FILES.key();
 
-  public ReclaimPlanner(VersionPins pins) {
+  public ReclaimPlanner(ReadPins pins) {
     this.pins = pins;
   }
 

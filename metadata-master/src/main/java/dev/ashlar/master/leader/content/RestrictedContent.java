@@ -1,6 +1,6 @@
 package dev.ashlar.master.leader.content;
 
-import dev.ashlar.master.leader.lease.VersionPins;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
@@ -43,11 +43,11 @@ public final class RestrictedContent {
   private final Metadata metadata;
   private final ClusterView view;
   private final TokenIssuer signing;
-  private final VersionPins pins;
+  private final ReadPins pins;
   private final Caller caller;
 
   public RestrictedContent(
-      Metadata metadata, ClusterView view, VersionPins pins, TokenIssuer signing, Caller caller) {
+      Metadata metadata, ClusterView view, ReadPins pins, TokenIssuer signing, Caller caller) {
     this.metadata = metadata;
     this.view = view;
     this.signing = signing;

@@ -43,8 +43,8 @@ public final class LeaseMonitor {
   private final long sessionNs;
   private final long beganNs;
   private final Map<Long, Long> leases = new HashMap<>();
-  private final InodePins pins;
-  private final VersionPins versionPins;
+  private final LogClock logClock;
+  private final ReadPins pins;
   private final Map<Long, Long> clients = new HashMap<>();
   private long leasesReadNs;
   private long sessionsCheckedNs;
@@ -56,8 +56,8 @@ public final class LeaseMonitor {
     this.wallNs = wallNs;
     termNs = timing.leaseTimeout().toNanos();
     sessionNs = timing.sessionTimeout().toNanos();
-    pins = new InodePins(termNs, clock);
-    versionPins = new VersionPins(termNs, clock);
+    logClock = new LogClock(termNs, clock, wallNs);
+    pins = new ReadPins(termNs, clock);
     beganNs = clock.getAsLong();
     leasesReadNs = beganNs - termNs;
     sessionsCheckedNs = beganNs;
@@ -79,14 +79,14 @@ public final class LeaseMonitor {
       long agoNs =
           MAX_MESSAGE_DELAY_NS
               + TimeUnit.MILLISECONDS.toNanos(Math.clamp(ageMs, 0, MAX_PIN_AGE_MS));
-      pins.pin(client, inodes[i], agoNs, wallNs.getAsLong());
+      pins.pinBlocks(inodes[i], logClock.before(agoNs));
     }
   }
 
   /** Pins a file whose layout a client is about to read. */
   public synchronized void pinForRead(long client, long inode) {
     clients.put(client, clock.getAsLong());
-    pins.pin(client, inode, 0, wallNs.getAsLong());
+    pins.pinBlocks(inode, logClock.before(0));
   }
 
   /**
@@ -104,14 +104,14 @@ public final class LeaseMonitor {
   /**
    * Whether a reader still needs blocks that a file has released.
    *
-   * @param lostNs the log time of the release
+   * @param releasedNs the log time of the release
    */
-  public synchronized boolean pinned(long inode, long lostNs) {
-    return pins.isPinned(inode, lostNs) || versionPins.keepsBlocks(inode, lostNs);
+  public synchronized boolean pinned(long inode, long releasedNs) {
+    return pins.keepsBlocks(inode, releasedNs);
   }
 
-  public VersionPins versionPins() {
-    return versionPins;
+  public ReadPins pins() {
+    return pins;
   }
 
   /**
@@ -122,7 +122,6 @@ public final class LeaseMonitor {
     long latest = clock.getAsLong() + termNs;
     leases.replaceAll((epoch, until) -> Math.min(until + ns, latest));
     pins.paused(ns);
-    versionPins.paused(ns);
   }
 
   public void run() {
@@ -150,7 +149,6 @@ public final class LeaseMonitor {
       leases.put(l.epoch(), before.getOrDefault(l.epoch(), now + termNs));
     }
     pins.expire();
-    versionPins.expire();
   }
 
   private synchronized long[] expired(long now) {

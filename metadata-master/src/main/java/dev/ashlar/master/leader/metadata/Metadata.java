@@ -15,6 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
@@ -105,9 +106,15 @@ public final class Metadata {
           store.full();
       case CloneRange _, PosixCommand.CreateHeld _, PosixCommand.MakeSpecial _ -> store.full();
       case AllocateChunks a -> noSpace(a.allocation());
+      case CommitFiles m when m.files().stream().anyMatch(Metadata::addsRows) -> store.full();
       case Command.CommitPack p when !p.files().isEmpty() -> store.full();
       default -> "";
     };
+  }
+
+  private static boolean addsRows(CommitFiles.File file) {
+    CommitFiles.Name name = file.name();
+    return file.target() instanceof CommitFiles.Created || (name != null && name.weight() > 0);
   }
 
   public String noSpace(Allocation allocation) {

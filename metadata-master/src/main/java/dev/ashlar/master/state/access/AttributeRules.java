@@ -14,6 +14,9 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   /** The protocol has no "now", so a time this close to the command's own stands for it. */
   private static final long NOW_TOLERANCE_NS = Duration.ofMinutes(5).toNanos();
 
+  private static final String SUPERUSER_ONLY =
+      "only the superuser can change trusted and security attributes";
+
   /** Returns the command without the set-ID bits that the caller cannot set or keep. */
   SetAttr set(SetAttr m) {
     InodeRow row = permissions.visible(m.inode());
@@ -60,11 +63,21 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
     return (m.mask() & fields) != 0;
   }
 
+  /** Checks an extended attribute of a file that the caller creates. */
+  void initialXattr(String file, String name) {
+    if (needsSuperuser(name)) {
+      throw permissions.denied(file, SUPERUSER_ONLY);
+    }
+  }
+
+  private boolean needsSuperuser(String xattr) {
+    return caller.uid() != 0 && (xattr.startsWith("trusted.") || xattr.startsWith("security."));
+  }
+
   void changeXattr(long inode, String name) {
     InodeRow row = permissions.visible(inode);
-    if (caller.uid() != 0 && (name.startsWith("trusted.") || name.startsWith("security."))) {
-      throw permissions.denied(
-          row, "only the superuser can change trusted and security attributes");
+    if (needsSuperuser(name)) {
+      throw permissions.denied(row, SUPERUSER_ONLY);
     }
     boolean system = name.startsWith("system.") || name.equals(Attributes.POLICY);
     boolean shared =

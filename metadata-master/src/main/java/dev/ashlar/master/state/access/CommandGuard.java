@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the command of a restricted caller in the same transaction that applies it. A command that
@@ -38,7 +40,7 @@ public final class CommandGuard {
   private final AttributeRules attributes;
   private final NewInodes newInodes;
 
-  public CommandGuard(Changes c, Caller caller, long client) {
+  private CommandGuard(Changes c, Caller caller, long client) {
     this.c = c;
     this.caller = caller;
     this.client = client;
@@ -46,6 +48,12 @@ public final class CommandGuard {
     entries = new EntryRules(c, caller, permissions);
     attributes = new AttributeRules(c, caller, permissions);
     newInodes = new NewInodes(c, caller);
+  }
+
+  /** The guard for the sender of the current command; null if its credentials have no limits. */
+  public static @Nullable CommandGuard ifRestricted(Changes c, long client) {
+    Caller caller = c.caller();
+    return caller == null || !caller.isRestricted() ? null : new CommandGuard(c, caller, client);
   }
 
   /** Passes the permitted form of the command to {@code execute}, or throws a {@link Refusal}. */
@@ -72,6 +80,7 @@ public final class CommandGuard {
           PosixCommand.CloseClientLease _,
           PosixCommand.DropHolds _ -> {}
       case ExtentCommand.Relocate _ -> {} // moves only the extents of Permissions.relocatable
+      case CommitFiles _ -> {} // FileCommits asks this guard about each file
       case Command.Allocate m when m.fresh() -> {}
       case Command.Mkdir m -> entries.mkdir(m.parent(), m.name());
       case Command.Mknod m -> entries.create(m.parent(), m.name(), NodeType.FILE);
@@ -143,9 +152,26 @@ public final class CommandGuard {
     attributes.clearSetId(inode);
   }
 
-  /** Refuses unless the caller may give a file this name. */
-  public void checkLink(Command.Link link) {
-    entries.link(link);
+  /** Refuses unless the caller may give this name to a file that exists. */
+  public void checkName(long inode, CommitFiles.Name name) {
+    permissions.requireOwner(Inodes.existing(c, inode), "give it a name");
+    checkName(name);
+  }
+
+  /** Refuses unless the caller may give this name to a file of its own. */
+  public void checkName(CommitFiles.Name name) {
+    entries.link(name);
+    name.xattrs().forEach(xattr -> attributes.initialXattr(name.name(), xattr.name()));
+  }
+
+  /** The attributes that a new file of the caller gets below a directory. */
+  public CommitFiles.Created assignOwner(CommitFiles.Created file, long directory) {
+    return newInodes.assignOwner(file, directory);
+  }
+
+  /** Clears the set-ID bits that a file loses when the caller writes it. */
+  public void clearSetId(long inode) {
+    attributes.clearSetId(inode);
   }
 
   private void requireOpenable(long inode) {

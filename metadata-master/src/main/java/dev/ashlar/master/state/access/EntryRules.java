@@ -6,7 +6,9 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import org.jspecify.annotations.Nullable;
 
 /** The permissions for adding, removing and renaming directory entries. */
@@ -52,6 +54,25 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     if (link.replace()) {
       remove(link.parent(), link.name());
     }
+  }
+
+  /** Directories below the first missing one are the caller's own, and need no check. */
+  void link(CommitFiles.Name name) {
+    long parent = name.parent();
+    for (String directory : name.directories()) {
+      InodeRow existing = lookup(parent, directory);
+      if (existing == null) {
+        permissions.require(parent, MODIFY);
+        if (NewInodes.isVolumeDirectory(parent, directory)) {
+          throw permissions.denied(VolumeFiles.DIRECTORY, "a commit cannot create this directory");
+        }
+        return;
+      }
+      parent = existing.attr().inode();
+    }
+    link(
+        new Command.Link(
+            parent, name.name(), !name.condition().equals(CommitFiles.Condition.ABSENT)));
   }
 
   /** Follows Linux with fs.protected_hardlinks, so nobody can keep another user's file alive. */

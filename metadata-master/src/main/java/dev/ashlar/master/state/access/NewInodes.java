@@ -7,6 +7,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.PosixCommand;
 
 /** Makes a caller with a uid the owner of the inodes that it creates, whichever owner it names. */
@@ -14,9 +15,7 @@ record NewInodes(Tables t, Caller caller) {
   private static final int PRIVATE_DIRECTORY = 0700;
 
   Command assignOwner(Command command) {
-    if (command instanceof Command.Mkdir m
-        && m.parent() == Attr.ROOT
-        && VolumeFiles.DIRECTORY.equals("/" + m.name())) {
+    if (command instanceof Command.Mkdir m && isVolumeDirectory(m.parent(), m.name())) {
       // The owner of this directory would control the volumes of everyone else.
       return new Command.Mkdir(m.parent(), m.name(), PRIVATE_DIRECTORY, 0, 0);
     }
@@ -52,6 +51,17 @@ record NewInodes(Tables t, Caller caller) {
           new PosixCommand.CreateHeld(m.hold(), node(m.file()), m.dropped());
       default -> command;
     };
+  }
+
+  static boolean isVolumeDirectory(long parent, String name) {
+    return parent == Attr.ROOT && VolumeFiles.DIRECTORY.equals("/" + name);
+  }
+
+  CommitFiles.Created assignOwner(CommitFiles.Created file, long directory) {
+    return caller.uid() == 0
+        ? file
+        : new CommitFiles.Created(
+            mode(directory, file.mode()), caller.uid(), caller.gid(), file.policy());
   }
 
   Command.PackedFile assignOwner(Command.PackedFile f) {

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.extent.VersionScan;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -26,9 +25,9 @@ record Cloning(Changes c, CloneRange m) {
   MasterReply apply(long client) {
     new LeaseTable(c).require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
-    ExtentCommands.requireRange(m.offset(), m.length());
-    ExtentCommands.requireRange(m.sourceOffset(), m.length());
-    ExtentCommands.requireSize(file.attr(), m.offset() + m.length());
+    ExtentEdits.requireRange(m.offset(), m.length());
+    ExtentEdits.requireRange(m.sourceOffset(), m.length());
+    ExtentEdits.requireSize(file.attr(), m.offset() + m.length());
     long version = new ExtentView(c).readable(m.source(), m.sourceVersion());
     if (!c.isBounded() || m.length() == 0) {
       return copy(file, unboundedPage(version));
@@ -77,7 +76,7 @@ record Cloning(Changes c, CloneRange m) {
       return new Cloned(file.attr(), 0);
     }
     c.accept();
-    Level1.migrateRange(c, m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
+    c.oldRows().migrateRange(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(m.offset(), m.offset() + length);
     for (ExtentRow extent : page.extents()) {

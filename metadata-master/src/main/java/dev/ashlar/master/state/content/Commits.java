@@ -1,28 +1,26 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
-import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Validates sealed chunks and publishes them atomically.
+ * Validates sealed chunks and turns them into committed ones.
  *
  * <p>The writer's masks refer to the disks that it was allocated, but replacements may have changed
  * the group since. The staged row records those disks. A block counts if its disk is still the
@@ -30,56 +28,31 @@ import org.jspecify.annotations.Nullable;
  * shares bytes with a missing or damaged one.
  *
  * <p>The commit fails with CONFLICT only if too few blocks remain, or if a chunk is no longer
- * staged. In both cases the writer allocates the chunk again with {@code fresh}, rewrites it and
- * commits again.
+ * staged. In both cases the writer allocates a new chunk, rewrites it and commits again.
  */
 public final class Commits {
   private final Changes c;
-  private final LeaseTable leases;
-  private final FileContents contents;
-  private final DirectoryEntries names;
 
-  public Commits(Changes c, LeaseTable leases, FileContents contents, DirectoryEntries names) {
+  public Commits(Changes c) {
     this.c = c;
-    this.leases = leases;
-    this.contents = contents;
-    this.names = names;
   }
 
   /** A chunk that can be published. */
   public record Accepted(int index, StagedRow staged, ChunkRow row, GroupRow group) {}
 
-  public void checkName(InodeRow file, Command.Link link, boolean release) {
-    boolean named = file.attr().links() > 0;
-    if (link.parent() != 0) {
-      if (named) {
-        throw new Refusal(
-            ErrorCode.INVALID,
-            Inodes.path(c, file.attr().inode())
-                + ": has a name already; a commit names only staged files");
+  /** Turns staged chunks into committed ones, and returns them by slot. */
+  Map<Integer, ChunkRow> commit(long inode, long epoch, List<CommittedChunk> chunks) {
+    Map<Integer, ChunkRow> bySlot = new HashMap<>();
+    for (CommittedChunk chunk : chunks) {
+      if (bySlot.containsKey(chunk.index())) {
+        throw new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + " is listed twice");
       }
-      contents.requireLinkable(link.parent(), link.name(), link.replace());
-    } else if (release && !named && !Holds.isHeld(c, file.attr().inode())) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          "A staged file is deleted when its lease ends: give it a name in the commit that releases it");
+      Accepted accepted = checkNew(inode, epoch, chunk);
+      c.removeStaged(inode, chunk.index(), accepted.staged());
+      c.addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
+      bySlot.put(chunk.index(), accepted.row());
     }
-  }
-
-  /** Links the file and releases its lease, if the commit requests either. */
-  public Attr finish(long inode, Command.Link link, boolean release) {
-    Journals.committed(c, inode);
-    if (link.parent() != 0) {
-      EntryRow there = c.entry(link.parent(), link.name());
-      if (there != null) {
-        names.remove(link.parent(), link.name(), there);
-      }
-      names.add(link.parent(), link.name(), inode);
-    }
-    if (release) {
-      leases.end(inode);
-    }
-    return Inodes.existing(c, inode).attr();
+    return bySlot;
   }
 
   /**

@@ -11,10 +11,10 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
-import dev.ashlar.protocol.message.PosixCommand;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,18 +24,23 @@ import java.util.List;
 public final class ContentChanges {
   private ContentChanges() {}
 
-  static ContentChange of(ExtentCommand.CommitExtents m) {
+  static ContentChange of(
+      Kind kind,
+      CommitFiles.Leased target,
+      CommitFiles.File file,
+      int parts,
+      List<CommittedChunk> chunks) {
     return new ContentChange(
-        Kind.COMMIT_EXTENTS,
-        m.inode(),
-        m.inode(),
-        m.epoch(),
-        m.parts(),
-        new PendingEdits(m.chunks(), m.edits()),
-        m.size(),
-        m.modifiedNs(),
-        m.link(),
-        m.release());
+        kind,
+        target.inode(),
+        target.inode(),
+        target.epoch(),
+        parts,
+        new PendingEdits(chunks, file.edits()),
+        file.size(),
+        file.modifiedNs(),
+        file.name(),
+        target.release());
   }
 
   /** Each chunk replaces the whole range of its index. */
@@ -58,33 +63,19 @@ public final class ContentChanges {
         new PendingEdits(m.chunks(), edits),
         m.size(),
         m.modifiedNs(),
-        m.link(),
+        FileNamer.nameOf(m.link()),
         m.release());
   }
 
   static ContentChange of(Command.Truncate m) {
-    return withoutChunks(
-        Kind.TRUNCATE, m.inode(), m.epoch(), List.of(), m.size(), m.modifiedNs(), false);
+    return withoutChunks(Kind.TRUNCATE, m.inode(), m.epoch(), List.of(), m.size(), m.modifiedNs());
   }
 
   /** The first {@code length} bytes of a clone. Its edit has the source offset as chunk offset. */
   static ContentChange of(ExtentCommand.CloneRange m, Attr file, long length) {
     List<Edit> edits = List.of(new Edit(m.offset(), length, 0, m.sourceOffset()));
     return withoutChunks(
-        Kind.CLONE,
-        m.inode(),
-        m.epoch(),
-        edits,
-        Math.max(file.size(), m.offset() + length),
-        0,
-        false);
-  }
-
-  /** The pack is in slot 0 of the source. */
-  static ContentChange of(PosixCommand.SmallContent m) {
-    List<Edit> edits = List.of(new Edit(0, m.length(), 0, m.offset()));
-    return withoutChunks(
-        Kind.SMALL_FILE, m.inode(), m.epoch(), edits, m.length(), m.modifiedNs(), m.release());
+        Kind.CLONE, m.inode(), m.epoch(), edits, Math.max(file.size(), m.offset() + length), 0);
   }
 
   static ContentChange of(Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
@@ -97,18 +88,12 @@ public final class ContentChanges {
         new PendingEdits(List.of(m.chunk()), m.edits()),
         m.size(),
         m.modifiedNs(),
-        Command.Link.NONE,
+        null,
         false);
   }
 
   private static ContentChange withoutChunks(
-      Kind kind,
-      long inode,
-      long epoch,
-      List<Edit> edits,
-      long size,
-      long modifiedNs,
-      boolean release) {
+      Kind kind, long inode, long epoch, List<Edit> edits, long size, long modifiedNs) {
     return new ContentChange(
         kind,
         inode,
@@ -118,8 +103,8 @@ public final class ContentChanges {
         new PendingEdits(List.of(), edits),
         size,
         modifiedNs,
-        Command.Link.NONE,
-        release);
+        null,
+        false);
   }
 
   /** Whether the change drops the chunks that are staged past a lower end of the file. */

@@ -2,12 +2,10 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.Reclamation;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
@@ -55,7 +53,7 @@ public final class FileContents {
     stagedPastEnd(c, attr, size, Integer.MAX_VALUE).forEach(leases::dropStaged);
     c.accept();
     if (c.level() < FeatureLevel.EXTENTS) {
-      Level1.resize(c, attr, size);
+      c.oldRows().resize(attr, size);
     } else {
       ExtentEditor.next(c, attr).punch(size, attr.size());
     }
@@ -89,7 +87,7 @@ public final class FileContents {
 
   private void deleteContent(Attr file) {
     if (c.level() < FeatureLevel.EXTENTS) {
-      Level1.deleteContent(c, file);
+      c.oldRows().deleteContent(file);
     } else {
       new Reclamation(c).markDeleted(file);
     }
@@ -106,27 +104,6 @@ public final class FileContents {
     InodeRow row = c.inode(inode);
     if (row != null && row.attr().links() == 0 && !Holds.isHeld(c, inode)) {
       deleteInode(row);
-    }
-  }
-
-  /**
-   * Refuses unless a file can be linked under this name, replacing any existing entry if allowed.
-   */
-  public void requireLinkable(long parent, String name, boolean replace) {
-    Inodes.directory(c, parent);
-    Inodes.validName(name);
-    EntryRow there = c.entry(parent, name);
-    if (there == null) {
-      return;
-    }
-    if (!replace) {
-      throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
-    }
-    Attr attr = Inodes.existing(c, there.inode()).attr();
-    if (attr.isDirectory()) {
-      throw new Refusal(
-          ErrorCode.IS_DIRECTORY,
-          Inodes.path(c, parent, name) + ": is a directory, so a file cannot take its place");
     }
   }
 }

@@ -2,7 +2,6 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.content.Journals.JournalRow;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -36,19 +35,13 @@ public final class JournalCommands {
     c.requireLevel(FeatureLevel.JOURNAL, "The fsync journal");
     this.c = c;
     leases = new LeaseTable(c);
-    FileContents contents = new FileContents(c, leases);
-    extents =
-        new ExtentCommands(
-            c,
-            leases,
-            new Staging(c),
-            new Commits(c, leases, contents, new DirectoryEntries(c, contents)));
+    extents = new ExtentCommands(c);
   }
 
   public MasterReply open(long client, JournalCommand.OpenJournal m) {
     leases.require(m.inode(), m.epoch(), client);
     Attr file = Inodes.file(c, m.inode()).attr();
-    extents.requireVersion(file, m.baseVersion());
+    ExtentEdits.requireVersion(c, file, m.baseVersion());
     if (Journals.openOf(c, m.inode()) != null
         || c.bytes(Table.WRITER_VERSIONS.key(m.inode())) != null) {
       throw new Refusal(
@@ -96,11 +89,12 @@ public final class JournalCommands {
       case JournalLogCommand.StageFold m -> {
         JournalRow journal = requireOpen(m.journal());
         return new MasterReply.Allocated(
-            extents.stage(
-                journal.stagingInode(),
-                journal.epoch(),
-                ExtentCommand.Allocation.of(m.policy(), 0, 1, true)
-                    .withGroups(new long[] {m.group()})));
+            new Staging(c)
+                .stage(
+                    journal.stagingInode(),
+                    journal.epoch(),
+                    ExtentCommand.Allocation.of(m.policy(), 0, 1, true)
+                        .withGroups(new long[] {m.group()})));
       }
       case JournalLogCommand.FinishFold m -> finish(requireOpen(m.journal()), m.content());
       case JournalLogCommand.ForgetJournal m -> {

@@ -1,22 +1,19 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.function.IntPredicate;
 
 /**
  * Allocates chunks to a file's writer. A chunk's version numbers are never reused, so deleting a
@@ -27,9 +24,6 @@ public final class Staging {
   /** The maximum number of chunks per command, which bounds the size of its reply. */
   public static final int MAX_CHUNKS = 256;
 
-  /** A degraded chunk is rewritten instead of extended once in this many versions. */
-  private static final int DEGRADED_REWRITE_INTERVAL = 16;
-
   private final Changes c;
   private final int rights;
 
@@ -37,13 +31,26 @@ public final class Staging {
     this(c, false);
   }
 
-  Staging(Changes c, boolean useReserve) {
+  private Staging(Changes c, boolean useReserve) {
     this.c = c;
     this.rights = BlockToken.READ | BlockToken.WRITE | (useReserve ? BlockToken.USE_RESERVE : 0);
   }
 
-  /** Checks everything that {@link #stage} relies on. */
-  public void check(Policy policy, long inode, int first, int count, boolean fresh, long[] groups) {
+  /** Checks an allocation and stages its chunks. */
+  List<ChunkPlace> stage(long inode, long epoch, Allocation a) {
+    if (a.count() == 0) {
+      return List.of();
+    }
+    check(Inodes.policy(a.policy()), a.firstSlot(), a.count(), a.groups(), _ -> true);
+    return new Staging(c, a.useReserve()).stage(inode, epoch, a.firstSlot(), a.groups());
+  }
+
+  /**
+   * Checks the slots of an allocation, and the placement group of each new chunk.
+   *
+   * @param isNew tells by position in the allocation whether a chunk is new
+   */
+  public void check(Policy policy, int first, int count, long[] groups, IntPredicate isNew) {
     if (first < 0 || count < 1 || count > MAX_CHUNKS || first > Integer.MAX_VALUE - count) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -59,75 +66,31 @@ public final class Staging {
       throw new Refusal(ErrorCode.RETRY, "No placement was chosen for these chunks");
     }
     for (int i = 0; i < count; i++) {
-      if (base(c, inode, first + i, fresh, groups[i]) == null) {
-        GroupRow group = c.group(groups[i]);
-        if (group == null || !group.policy().equals(policy.toString())) {
-          throw new Refusal(
-              ErrorCode.RETRY,
-              "The placement chosen for chunk " + (first + i) + " is not valid any more");
-        }
+      GroupRow group = c.group(groups[i]);
+      if (isNew.test(i) && (group == null || !group.policy().equals(policy.toString()))) {
+        throw new Refusal(
+            ErrorCode.RETRY,
+            "The placement chosen for chunk " + (first + i) + " is not valid any more");
       }
     }
   }
 
-  /**
-   * Returns the committed chunk that a writer extends with a new version, or null if it gets a new
-   * chunk. That happens if it asks for one, if there is none yet, or if too few intact blocks
-   * remain. A degraded chunk is also replaced periodically, because each new version inherits the
-   * missing block before healing can catch up.
-   *
-   * @param group the group for a new chunk; 0 if the leader has no better one
-   */
-  public static @Nullable ChunkRow base(
-      Tables t, long inode, int index, boolean fresh, long group) {
-    if (fresh) {
-      return null;
-    }
-    ChunkRow row = Level1.appendableChunk(t, inode, index);
-    if (row == null) {
-      return null;
-    }
-    GroupRow present = t.groupOf(row);
-    Policy policy = Inodes.policy(present.policy());
-    long unshared = unshared(row, present, policy);
-    boolean enough = policy.width() - Long.bitCount(unshared) >= policy.minimumBlocks();
-    return enough
-            && (unshared == 0 || group == 0 || row.lastVersion() % DEGRADED_REWRITE_INTERVAL != 0)
-        ? row
-        : null;
-  }
-
-  /**
-   * Returns the blocks whose bytes the next version would share, but which its target disks lack.
-   */
-  private static long unshared(ChunkRow row, GroupRow group, Policy policy) {
-    if (!Chunks.isShared(row, policy)) {
-      return 0;
-    }
-    long there = 0;
-    for (int i = 0; i < policy.width(); i++) {
-      boolean onMember = group.target(i) == group.members()[i];
-      there |= (onMember ? ~row.missing() : row.onReplacement()) & Chunks.bit(i);
-    }
-    return Chunks.all(policy) & ~there;
-  }
-
-  List<ChunkPlace> stage(
-      long inode, long epoch, int first, int count, boolean fresh, long[] groups) {
+  /** Stages a new chunk on each of the checked groups, in consecutive slots. */
+  public List<ChunkPlace> stage(long inode, long epoch, int first, long... groups) {
     List<ChunkPlace> places = new ArrayList<>();
-    for (int i = 0; i < count; i++) {
-      int index = first + i;
-      StagedRow before = c.staged(inode, index);
-      if (before != null) {
-        c.dropStaged(inode, index, before);
-      }
-      ChunkRow committed = base(c, inode, index, fresh, groups[i]);
-      places.add(
-          committed == null
-              ? newChunk(inode, epoch, index, groups[i])
-              : newVersion(inode, epoch, index, committed));
+    for (int i = 0; i < groups.length; i++) {
+      discard(inode, first + i);
+      places.add(newChunk(inode, epoch, first + i, groups[i]));
     }
     return places;
+  }
+
+  /** Drops the chunk that is staged in a slot, if there is one. */
+  public void discard(long inode, int slot) {
+    StagedRow staged = c.staged(inode, slot);
+    if (staged != null) {
+      c.dropStaged(inode, slot, staged);
+    }
   }
 
   private ChunkPlace newChunk(long inode, long epoch, int index, long groupId) {
@@ -141,25 +104,8 @@ public final class Staging {
     return place(index, row, group, 0, 0);
   }
 
-  private ChunkPlace newVersion(long inode, long epoch, int index, ChunkRow committed) {
-    GroupRow group = c.groupOf(committed);
-    long version = committed.lastVersion() + 1;
-    c.updateChunk(committed, Chunks.withLastVersion(committed, version));
-    StagedRow row =
-        new StagedRow(
-            committed.chunk(),
-            version,
-            committed.version(),
-            epoch,
-            group.id(),
-            group.epoch(),
-            targets(group),
-            unshared(committed, group, Inodes.policy(group.policy())));
-    c.putStaged(inode, index, row);
-    return place(index, row, group, committed.storedLength(), committed.validLength());
-  }
-
-  private static long[] targets(GroupRow group) {
+  /** The disks that new blocks of a group are written to. */
+  public static long[] targets(GroupRow group) {
     long[] targets = new long[group.members().length];
     for (int i = 0; i < targets.length; i++) {
       targets[i] = group.target(i);
@@ -167,7 +113,8 @@ public final class Staging {
     return targets;
   }
 
-  private ChunkPlace place(
+  /** Describes a staged chunk to its writer. The leader adds addresses and signs the token. */
+  public ChunkPlace place(
       int index, StagedRow row, GroupRow group, long storedLength, long validLength) {
     List<BlockPlace> blocks = new ArrayList<>();
     for (int i = 0; i < row.targets().length; i++) {

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.extent.VersionScan;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
@@ -24,8 +23,8 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
@@ -77,7 +76,7 @@ public final class StepwiseEdit {
     leases = new LeaseTable(c);
     FileContents contents = new FileContents(c, leases);
     names = new DirectoryEntries(c, contents);
-    commits = new Commits(c, leases, contents, names);
+    commits = new Commits(c);
     change = continuation.change();
     inode = change.inode();
     source = continuation.source();
@@ -141,7 +140,9 @@ public final class StepwiseEdit {
   }
 
   private boolean isCommit() {
-    return change.kind() == Kind.COMMIT || change.kind() == Kind.COMMIT_EXTENTS;
+    return change.kind() == Kind.COMMIT
+        || change.kind() == Kind.COMMIT_EXTENTS
+        || change.kind() == Kind.COMMIT_FILES;
   }
 
   private long writer() {
@@ -178,7 +179,7 @@ public final class StepwiseEdit {
 
   private boolean migrate(long file) {
     while (c.budget() > 0) {
-      if (Level1.migrateRange(c, file, 0, Long.MAX_VALUE, c.budget()) == 0) {
+      if (c.oldRows().migrateRange(file, 0, Long.MAX_VALUE, c.budget()) == 0) {
         return true;
       }
     }
@@ -192,8 +193,7 @@ public final class StepwiseEdit {
         return false;
       }
       List<T> items =
-          select.apply(
-              part == change.parts() ? change.last() : ExtentCommands.part(c, inode, part));
+          select.apply(part == change.parts() ? change.last() : ExtentEdits.part(c, inode, part));
       for (; index < items.size(); index++) {
         if (c.budget() == 0 || !action.test(items.get(index))) {
           return false;
@@ -222,7 +222,7 @@ public final class StepwiseEdit {
     if (accepted.staged().base() == 0) {
       c.addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
     } else {
-      Level1.extendChunk(c, file, accepted);
+      c.oldRows().extendChunk(file, accepted.index(), accepted.row());
     }
     c.removeStaged(change.stagedUnder(), chunk.index(), accepted.staged());
     ChunkHolder.add(c, source, chunk.index(), accepted.row());
@@ -230,7 +230,7 @@ public final class StepwiseEdit {
 
   private void check(Edit edit) {
     if (change.kind() != Kind.CLONE) {
-      ExtentCommands.requireEdit(edit, slot -> ChunkHolder.length(c, source, slot));
+      ExtentEdits.requireEdit(edit, slot -> ChunkHolder.length(c, source, slot));
     }
   }
 
@@ -296,6 +296,8 @@ public final class StepwiseEdit {
       case COMMIT, SMALL_FILE -> new MasterReply.AttrReply(finishCommit());
       case COMMIT_EXTENTS ->
           new ExtentReply.Committed(finishCommit(), new ExtentView(c).usage(attr), List.of());
+      case COMMIT_FILES ->
+          ExtentReply.FilesCommitted.of(finishCommit(), new ExtentView(c).usage(attr), List.of());
       case FOLD -> {
         Journals.end(c, Objects.requireNonNull(Journals.openOf(c, inode)));
         yield new MasterReply.Done();
@@ -304,13 +306,15 @@ public final class StepwiseEdit {
   }
 
   private Attr finishCommit() {
-    Caller caller = c.caller();
-    if (change.link().parent() != 0) { // the directory may have changed since the first entry
-      if (caller != null && caller.isRestricted()) {
-        new CommandGuard(c, caller, c.owner().client()).checkLink(change.link());
+    FileNamer namer = new FileNamer(c, names);
+    CommitFiles.Name name = change.name();
+    if (name != null) { // the directory may have changed since the first entry
+      CommandGuard guard = CommandGuard.ifRestricted(c, c.owner().client());
+      if (guard != null) {
+        guard.checkName(name);
       }
-      commits.checkName(Inodes.existing(c, inode), change.link(), change.release());
+      namer.check(Inodes.existing(c, inode), name, change.release());
     }
-    return commits.finish(inode, change.link(), change.release());
+    return namer.finish(inode, name, change.release());
   }
 }

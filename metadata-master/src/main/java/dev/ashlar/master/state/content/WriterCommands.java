@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterReply.Allocated;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
 import dev.ashlar.protocol.message.MasterReply.Done;
 import dev.ashlar.protocol.message.MasterReply.Opened;
@@ -24,8 +23,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Applies the commands that create files, grant and release leases, allocate chunks and truncate.
- * Each method validates everything before it changes anything.
+ * Applies the commands that create files, grant and release leases, and truncate. Each method
+ * validates everything before it changes anything.
  */
 public final class WriterCommands {
   private final Changes c;
@@ -91,13 +90,13 @@ public final class WriterCommands {
     }
     Policy policy = Inodes.policyFor(c, m.policyParent(), m.policy());
     if (m.chunks() != 0) {
-      staging.check(policy, 0, 0, m.chunks(), true, m.groups());
+      staging.check(policy, 0, m.chunks(), m.groups(), _ -> true);
     }
     long inode = c.nextInode();
     c.putInode(file(inode, m.mode(), m.uid(), gid, policy));
     long epoch = leases.open(inode, client);
     List<ChunkPlace> places =
-        m.chunks() == 0 ? List.of() : staging.stage(inode, epoch, 0, m.chunks(), true, m.groups());
+        m.chunks() == 0 ? List.of() : staging.stage(inode, epoch, 0, m.groups());
     return new Opened(Inodes.existing(c, inode).attr(), epoch, places);
   }
 
@@ -118,14 +117,6 @@ public final class WriterCommands {
   private Opened opened(long inode, long client, List<ChunkPlace> places) {
     long epoch = leases.open(inode, client);
     return new Opened(Inodes.existing(c, inode).attr(), epoch, places);
-  }
-
-  public MasterReply allocate(long client, Command.Allocate m) {
-    leases.require(m.inode(), m.epoch(), client);
-    Policy policy = LeaseTable.writerPolicy(c, Inodes.file(c, m.inode()).attr());
-    staging.check(policy, m.inode(), m.first(), m.count(), m.fresh(), m.groups());
-    return new Allocated(
-        staging.stage(m.inode(), m.epoch(), m.first(), m.count(), m.fresh(), m.groups()));
   }
 
   public MasterReply release(long client, Command.ReleaseLease m) {

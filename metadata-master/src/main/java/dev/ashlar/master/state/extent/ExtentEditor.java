@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.extent;
 
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
@@ -24,7 +23,7 @@ public final class ExtentEditor {
     this.inode = inode;
     this.version = version;
     table = new ExtentTable(c, inode);
-    Level1.migrateSlice(c, inode);
+    c.oldRows().migrateSlice(inode);
     unmigrated = !c.keys(Table.CHUNKS.key(inode), 1).isEmpty();
     c.putFileMap(inode, table.map().withVersion(version));
   }
@@ -63,7 +62,7 @@ public final class ExtentEditor {
       return true;
     }
     if (unmigrated) {
-      Level1.migrateRange(c, inode, from, to, Integer.MAX_VALUE);
+      c.oldRows().migrateRange(inode, from, to, Integer.MAX_VALUE);
     }
     for (ExtentRow old = table.after(from);
         old != null && old.offset() < to;
@@ -94,7 +93,7 @@ public final class ExtentEditor {
 
   /** Starts a version with the same content, which does not conflict with the file's writer. */
   public static void keepContent(Changes c, long inode) {
-    Level1.migrateSlice(c, inode);
+    c.oldRows().migrateSlice(inode);
     c.putFileMap(inode, new ExtentTable(c, inode).map());
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.extent;
 
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
@@ -31,7 +30,7 @@ public final class Reclamation {
   /** Marks the map of a file that is being deleted. Its extents stay until {@link #purge}. */
   public void markDeleted(Attr file) {
     if (file.size() > 0 || c.fileMap(file.inode()) != null) {
-      Level1.migrateSlice(c, file.inode());
+      c.oldRows().migrateSlice(file.inode());
       FileMap map = new ExtentTable(c, file.inode()).map();
       // The map is ahead of the file while a continuation builds the next version.
       c.putFileMap(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
@@ -64,7 +63,7 @@ public final class Reclamation {
         continue;
       }
       c.putFileMap(inode, map.withReadable(ReadableVersions.NONE));
-      Level1.migrateRange(c, inode, 0, Long.MAX_VALUE, budget);
+      c.oldRows().migrateRange(inode, 0, Long.MAX_VALUE, budget);
       ExtentTable table = new ExtentTable(c, inode);
       for (byte[] prefix : List.of(Table.EXTENTS.key(inode), Table.RETIRED_EXTENTS.key(inode))) {
         for (Found<ExtentRow> found : c.page(ExtentRow.class, prefix, prefix, budget)) {

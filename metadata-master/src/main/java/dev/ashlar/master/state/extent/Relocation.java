@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.extent;
 
 import dev.ashlar.master.state.access.Permissions;
-import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -165,7 +164,7 @@ public final class Relocation {
 
   /** Returns false if the budget ran out. Reads in pages, because old entries have no budget. */
   private boolean moveFrom(Source source, List<Move> moves) {
-    Level1.migrateChunk(c, source.group, source.chunk);
+    c.oldRows().migrateChunk(source.group, source.chunk);
     ChunkRow row = c.chunkById(source.group, source.chunk);
     if (row == null || row.version() != source.version || c.stagedOwner(source.chunk) != null) {
       return true; // deleted since it was copied, or a level-1 client appends to it

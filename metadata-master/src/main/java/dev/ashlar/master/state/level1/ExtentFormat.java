@@ -81,7 +81,7 @@ final class ExtentFormat implements ContentFormat {
       editor.punch(start, start + chunkBytes);
       editor.write(whole);
     } else {
-      long kept = extend(file, chunk);
+      long kept = extend(file, chunk.index(), chunk.row());
       if (kept < whole.length()) {
         editor.write(whole.clip(start + kept, whole.end()));
       }
@@ -89,10 +89,9 @@ final class ExtentFormat implements ContentFormat {
   }
 
   /** Replaces a chunk with its longer version; returns how many of its bytes the file had. */
-  long extend(Attr file, Commits.Accepted chunk) {
-    ChunkRow row = chunk.row();
-    Level1.migrateChunk(c, row.group(), row.chunk());
-    ExtentRow prefix = alignedExtent(c, file.inode(), chunk.index());
+  long extend(Attr file, int index, ChunkRow row) {
+    c.oldRows().migrateChunk(row.group(), row.chunk());
+    ExtentRow prefix = alignedExtent(c, file.inode(), index);
     if (prefix == null
         || prefix.chunk() != row.chunk()
         || prefix.length() > row.storedLength()
@@ -102,9 +101,7 @@ final class ExtentFormat implements ContentFormat {
             .equals(List.of(new Range(0, prefix.length())))) {
       throw new Refusal(
           ErrorCode.CONFLICT,
-          "Chunk "
-              + chunk.index()
-              + " cannot be extended in place: allocate it again with 'fresh'");
+          "Chunk " + index + " cannot be extended in place: allocate it again with 'fresh'");
     }
     ChunkRow old = c.chunkOf(prefix);
     c.queueDeletion(old.group(), old.chunk(), old.version(), file.inode());

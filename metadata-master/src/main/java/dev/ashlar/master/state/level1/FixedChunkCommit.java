@@ -4,6 +4,7 @@ import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Commits.Accepted;
 import dev.ashlar.master.state.content.ContentChanges;
 import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.content.StepwiseEdit;
 import dev.ashlar.master.state.table.Changes;
@@ -24,25 +25,26 @@ import org.jspecify.annotations.NullMarked;
 
 /** Applies {@link Command.Commit}, which publishes chunks at fixed indexes of one file. */
 @NullMarked
-record FixedChunkCommit(Changes c, LeaseTable leases, FileContents contents, Commits commits) {
+record FixedChunkCommit(
+    Changes c, LeaseTable leases, FileContents contents, Commits commits, FileNamer namer) {
   MasterReply apply(long client, Command.Commit m) {
     leases.require(m.inode(), m.epoch(), client);
     InodeRow file = Inodes.file(c, m.inode());
     Policy policy = LeaseTable.writerPolicy(c, file.attr());
     FileContents.requireValidSize(m.size(), policy);
     if (c.isBounded() && StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m, policy))) {
-      commits.checkName(file, m.link(), m.release());
+      namer.check(file, FileNamer.nameOf(m.link()), m.release());
       return new MasterReply.Done();
     }
     List<Accepted> accepted = check(m, policy);
-    commits.checkName(file, m.link(), m.release());
+    namer.check(file, FileNamer.nameOf(m.link()), m.release());
 
     for (Accepted a : accepted) {
       c.removeStaged(m.inode(), a.index(), a.staged());
       ContentFormat.of(c, contents).publish(file.attr(), a);
     }
     contents.resize(file, m.size(), m.modifiedNs());
-    return new AttrReply(commits.finish(m.inode(), m.link(), m.release()));
+    return new AttrReply(namer.finish(m.inode(), FileNamer.nameOf(m.link()), m.release()));
   }
 
   private List<Accepted> check(Command.Commit m, Policy policy) {

@@ -1,28 +1,29 @@
 package dev.ashlar.master.state.level1;
 
 import dev.ashlar.master.state.content.Commits;
+import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The only entry point to the code for feature level 1, in which a file consists of chunks of a
- * fixed size. It applies the commands of that level, changes and migrates its rows, and shows
- * extent maps to its clients. Old log entries replay through it, so its results must never change.
+ * The only entry point to the code for old feature levels. It applies the commands that {@code
+ * CommitFiles} replaced, changes and migrates the rows of level 1, and shows extent maps to clients
+ * of that level. Old log entries replay through it, so its results must never change.
  */
-@NullMarked
-public final class Level1 {
+public final class Level1 implements OldRows {
   /** Supplies the addresses and token for reading a chunk, which only the leader knows. */
   @FunctionalInterface
   public interface Locator {
@@ -34,84 +35,92 @@ public final class Level1 {
     ChunkPlace locate(int index, ChunkRow row, boolean doubtful);
   }
 
-  private Level1() {}
+  private final Changes c;
 
-  // Commands of level 1, which old clients also send at later levels.
-
-  public static MasterReply commit(
-      Changes c, DirectoryEntries names, long client, Command.Commit m) {
-    LeaseTable leases = new LeaseTable(c);
-    FileContents contents = new FileContents(c, leases);
-    Commits commits = new Commits(c, leases, contents, names);
-    return new FixedChunkCommit(c, leases, contents, commits).apply(client, m);
+  public Level1(Changes c) {
+    this.c = c;
   }
 
-  public static MasterReply commitPack(
-      Changes c, DirectoryEntries names, long client, Command.CommitPack m) {
+  // Old commands, which old clients also send at later levels.
+
+  public MasterReply allocate(long client, Command.Allocate m) {
+    return new FixedChunkStaging(c).allocate(client, m);
+  }
+
+  public MasterReply commit(DirectoryEntries names, long client, Command.Commit m) {
+    LeaseTable leases = new LeaseTable(c);
+    return new FixedChunkCommit(c, leases, contents(), new Commits(c), new FileNamer(c, names))
+        .apply(client, m);
+  }
+
+  public MasterReply commit(DirectoryEntries names, long client, Command.CommitPack m) {
     return new PackCommit(c, names).commit(client, m);
   }
 
-  /** Returns the chunk at an index that a writer may extend with a new version, if there is one. */
-  public static @Nullable ChunkRow appendableChunk(Tables t, long inode, int index) {
-    return t.level() < FeatureLevel.EXTENTS
-        ? t.chunk(inode, index)
-        : ExtentFormat.appendable(t, inode, index);
+  public MasterReply commit(DirectoryEntries names, long client, ExtentCommand.CommitExtents m) {
+    return new ExtentCommits(c, new FileCommits(c, names, client)).commit(m);
   }
 
-  /** Replaces a chunk of an extent map with its longer version. */
-  public static void extendChunk(Changes c, Attr file, Commits.Accepted chunk) {
-    var _ = new ExtentFormat(c, contents(c)).extend(file, chunk);
-  }
-
-  // Changes to the rows of a cluster that is still at level 1.
-
-  /** Drops or shortens the chunks and the slice past a new end of the file. */
-  public static void resize(Changes c, Attr file, long size) {
-    new FixedChunkFormat(c, contents(c)).resize(file, size);
-  }
-
-  /** Releases the content of a file or pack that is being deleted. */
-  public static void deleteContent(Changes c, Attr file) {
-    new FixedChunkFormat(c, contents(c)).delete(file);
+  public MasterReply commit(DirectoryEntries names, long client, PosixCommand.CommitSmallFiles m) {
+    return new ExtentCommits(c, new FileCommits(c, names, client)).commit(m);
   }
 
   /** Drops more chunks of a large file that was deleted at level 1. */
-  public static void dropOrphan(Changes c, long inode) {
-    new FixedChunkFormat(c, contents(c)).dropOrphan(inode);
-  }
-
-  private static FileContents contents(Changes c) {
-    return new FileContents(c, new LeaseTable(c));
-  }
-
-  // Migration to extents, in the background and before each edit.
-
-  /** Counts the chunks that still have the format of level 1, up to {@code limit}. */
-  public static int unmigratedChunks(Tables t, int limit) {
-    return Migration.remaining(t, limit);
+  public void dropOrphan(long inode) {
+    new FixedChunkFormat(c, contents()).dropOrphan(inode);
   }
 
   /** Migrates about {@code rows} chunks and slices of any files. */
-  public static void migrateStep(Changes c, int rows) {
+  public void migrateStep(int rows) {
     new Migration(c).step(rows);
   }
 
-  /** Migrates a file's slice and up to {@code limit} chunks in a range; returns the row count. */
-  public static int migrateRange(Changes c, long inode, long from, long to, int limit) {
+  // What current commands need of old rows.
+
+  @Override
+  public int migrateRange(long inode, long from, long to, int limit) {
     return new Migration(c).range(inode, from, to, limit);
   }
 
-  /** Migrates one chunk, if it exists and has the format of level 1. */
-  public static void migrateChunk(Changes c, long group, long chunk) {
+  @Override
+  public void migrateChunk(long group, long chunk) {
     new Migration(c).chunk(group, chunk);
   }
 
-  /** Migrates the pack in which a file has a slice, if there is one. */
-  public static void migrateSlice(Changes c, long inode) {
+  @Override
+  public void migrateSlice(long inode) {
     new Migration(c).slice(inode);
   }
 
+  @Override
+  public void extendChunk(Attr file, int index, ChunkRow longer) {
+    var _ = new ExtentFormat(c, contents()).extend(file, index, longer);
+  }
+
+  @Override
+  public void resize(Attr file, long size) {
+    new FixedChunkFormat(c, contents()).resize(file, size);
+  }
+
+  @Override
+  public void deleteContent(Attr file) {
+    new FixedChunkFormat(c, contents()).delete(file);
+  }
+
+  private FileContents contents() {
+    return new FileContents(c, new LeaseTable(c));
+  }
+
   // Files as level-1 clients see them.
+
+  /**
+   * Whether an allocation at this index extends the file's chunk instead of staging a new one.
+   *
+   * @param group the group for a new chunk; 0 if the leader has no better one
+   */
+  public static boolean extendsChunk(Tables t, long inode, int index, boolean fresh, long group) {
+    return FixedChunkStaging.base(t, inode, index, fresh, group) != null;
+  }
 
   /** Returns up to {@code count} chunks of a file or pack, from index {@code first} on. */
   public static MasterReply.Layout layout(

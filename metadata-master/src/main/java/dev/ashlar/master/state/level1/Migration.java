@@ -20,20 +20,15 @@ import java.util.Objects;
  * Converts rows of level 1 to extents without moving a block. It keeps no cursor: the rows that are
  * left are the remaining work, so it resumes after any crash.
  */
-public final class Migration {
+final class Migration {
   private final Changes c;
 
-  public Migration(Changes c) {
+  Migration(Changes c) {
     this.c = c;
   }
 
-  /** How many chunks have the format of level 1, counted up to {@code limit}. */
-  public static int remaining(Tables t, int limit) {
-    return t.keys(Table.CHUNKS.key(), limit).size();
-  }
-
   /** Migrates about {@code rows} chunks and slices. A pack is always migrated whole. */
-  public void step(int rows) {
+  void step(int rows) {
     for (int done = 0; done < rows; ) {
       List<byte[]> next = c.keys(Table.CHUNKS.key(), 1);
       if (next.isEmpty()) {
@@ -53,7 +48,7 @@ public final class Migration {
   }
 
   /** Migrates a file's slice and up to {@code limit} chunks in a range; returns how many rows. */
-  public int range(long inode, long from, long to, int limit) {
+  int range(long inode, long from, long to, int limit) {
     int slices = slice(inode);
     List<ExtentRow> extents = new ExtentView(c).unmigrated(inode, from, to, limit);
     for (ExtentRow extent : extents) {
@@ -65,7 +60,7 @@ public final class Migration {
   }
 
   /** Migrates one chunk if it exists and has the format of level 1. */
-  public void chunk(long group, long chunk) {
+  void chunk(long group, long chunk) {
     ChunkEntry entry = c.chunkEntry(group, chunk);
     if (entry == null || entry.row() != null) {
       return;
@@ -79,7 +74,7 @@ public final class Migration {
   }
 
   /** Migrates the pack that a file has a slice of, if any; returns the number of its files. */
-  public int slice(long inode) {
+  int slice(long inode) {
     SliceRow slice = c.slice(inode);
     return slice == null ? 0 : pack(slice.pack());
   }

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.level1;
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Commits.Accepted;
 import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.WriterCommands;
@@ -20,6 +21,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.PackedFile;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
@@ -45,7 +47,7 @@ final class PackCommit {
     this.names = names;
     leases = new LeaseTable(c);
     contents = new FileContents(c, leases);
-    commits = new Commits(c, leases, contents, names);
+    commits = new Commits(c);
     staging = new Staging(c);
     writers = new WriterCommands(c, leases, contents, names, staging);
   }
@@ -94,7 +96,7 @@ final class PackCommit {
     long bytes = m.chunks().getFirst().length();
     Accepted accepted = commits.check(m.inode(), m.epoch(), bytes, policy, m.chunks().getFirst());
     if (next) {
-      staging.check(policy, 0, 0, 1, true, m.groups());
+      staging.check(policy, 0, 1, m.groups(), _ -> true);
     }
 
     c.removeStaged(m.inode(), 0, accepted.staged());
@@ -118,8 +120,8 @@ final class PackCommit {
 
   private Attr make(PackedFile f, Target target) {
     Command.Link link = f.link();
-    InodeRow parent = Inodes.directory(c, link.parent());
-    contents.requireLinkable(link.parent(), link.name(), link.replace());
+    InodeRow parent =
+        new FileNamer(c, names).check(Name.of(link.parent(), link.name(), link.replace()));
     Policy policy = Inodes.policyFor(c, link.parent(), f.policy());
     if (f.offset() < 0 || f.length() < 0 || f.offset() > target.bytes - f.length()) {
       throw new Refusal(

@@ -64,15 +64,7 @@ public final class Attributes {
   public MasterReply setXattr(Command.SetXattr x) {
     InodeRow row = Inodes.existing(c, x.inode());
     validName(x.name());
-    if (x.value().length > MAX_VALUE_BYTES) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "An extended attribute of "
-              + x.value().length
-              + " bytes is too large: at most "
-              + MAX_VALUE_BYTES
-              + " are allowed");
-    }
+    requireValueSize(x.value());
     boolean policy = x.name().equals(POLICY);
     boolean there =
         policy
@@ -115,6 +107,29 @@ public final class Attributes {
     c.delete(key);
     touch(row);
     return new Done();
+  }
+
+  /** Refuses an extended attribute that a new file cannot have. */
+  public static void requireInitial(String name, byte[] value) {
+    validName(name);
+    requireValueSize(value);
+    if (name.equals(POLICY)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          POLICY + " can be set only on a directory; give a new file its policy as an option");
+    }
+  }
+
+  private static void requireValueSize(byte[] value) {
+    if (value.length > MAX_VALUE_BYTES) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "An extended attribute of "
+              + value.length
+              + " bytes is too large: at most "
+              + MAX_VALUE_BYTES
+              + " are allowed");
+    }
   }
 
   private void policyHolder(InodeRow row) {

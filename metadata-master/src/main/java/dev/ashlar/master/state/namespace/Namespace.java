@@ -33,7 +33,7 @@ public final class Namespace {
     this.names = names;
   }
 
-  public MasterReply mkdir(Command.Mkdir m) {
+  public AttrReply mkdir(Command.Mkdir m) {
     InodeRow parent = requireFreeName(m.parent(), m.name());
     int inherited = parent.attr().mode() & SET_GID;
     long inode = c.nextInode();

@@ -6,8 +6,11 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixReply;
@@ -91,7 +94,30 @@ public final class ChangeLog {
   /** Logs a successful command, which changed the directory entries in {@code names}. */
   public static void record(
       Changes c, long client, Command command, Message reply, List<EntryChange> names) {
-    append(c, client, () -> names.isEmpty() ? inodeChanges(c, command, reply) : names);
+    append(
+        c,
+        client,
+        () -> {
+          if (command instanceof CommitFiles m
+              && reply instanceof ExtentReply.FilesCommitted done) {
+            return fileChanges(c, m, done, names);
+          }
+          return names.isEmpty() ? inodeChanges(c, command, reply) : names;
+        });
+  }
+
+  /** The files that got a name are among {@code names}; the others were modified. */
+  private static List<EntryChange> fileChanges(
+      Tables t, CommitFiles command, ExtentReply.FilesCommitted reply, List<EntryChange> names) {
+    List<EntryChange> changes = new ArrayList<>();
+    for (int i = 0; i < command.files().size(); i++) {
+      Attr file = reply.outcomes().get(i).attr();
+      if (file != null && command.files().get(i).name() == null) {
+        changes.addAll(perName(t, ChangeKind.MODIFIED, file.inode()));
+      }
+    }
+    changes.addAll(names);
+    return changes;
   }
 
   /** Logs a change of content, which also changed the entries in {@code names}, for a client. */

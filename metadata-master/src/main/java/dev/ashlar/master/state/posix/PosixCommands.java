@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.table.Changes;
@@ -21,18 +20,18 @@ public final class PosixCommands {
 
   private final Changes c;
   private final WriterCommands writers;
-  private final ExtentCommands extents;
+
   private final Holds holds;
 
-  public PosixCommands(Changes c, WriterCommands writers, ExtentCommands extents) {
+  public PosixCommands(Changes c, WriterCommands writers) {
     this.c = c;
     this.writers = writers;
-    this.extents = extents;
+
     this.holds = new Holds(c);
   }
 
   public MasterReply apply(long client, PosixCommand command) {
-    c.requireLevel(FeatureLevel.EXTENTS, "Sharing, locking or watching files");
+    requireExtents(c);
     return switch (command) {
       case PosixCommand.OpenClientLease _ ->
           new PosixReply.Granted(ClientLeases.open(c, client), null);
@@ -59,8 +58,13 @@ public final class PosixCommands {
         ClientLeases.require(c, m.clientLease(), client);
         yield LockTable.set(c, client, m);
       }
-      case PosixCommand.CommitSmallFiles m -> extents.commitSmallFiles(client, m);
+      case PosixCommand.CommitSmallFiles _ ->
+          throw new IllegalArgumentException("Old commits are applied elsewhere");
     };
+  }
+
+  public static void requireExtents(Changes c) {
+    c.requireLevel(FeatureLevel.EXTENTS, "Sharing, locking or watching files");
   }
 
   /** Also checks the client lease. */

@@ -23,6 +23,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +42,7 @@ public final class Changes extends Tables {
 
   private final WriteTxn txn;
   private final long nowNs;
+  private final Function<Changes, OldRows> oldRows;
   private final Map<Long, Counts> counts = new TreeMap<>();
   private final Map<Long, Optional<InodeRow>> inodes = new LinkedHashMap<>();
   private final Map<Long, Optional<GroupRow>> groups = new TreeMap<>();
@@ -59,18 +61,19 @@ public final class Changes extends Tables {
 
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
-  public Changes(WriteTxn txn, long timeNs) {
-    this(txn, timeNs, ENTRY_BUDGET);
-  }
-
-  public Changes(WriteTxn txn, long timeNs, int budget) {
+  public Changes(WriteTxn txn, long timeNs, int budget, Function<Changes, OldRows> oldRows) {
     super(txn);
+    this.oldRows = oldRows;
     this.budget = budget;
     this.txn = txn;
     before = header();
     level = before.level();
     nowNs = Math.max(before.row().timeNs(), timeNs);
     cluster = ClusterRows.time(before.row(), nowNs);
+  }
+
+  public OldRows oldRows() {
+    return oldRows.apply(this);
   }
 
   /** The command's time: never before that of an earlier command. */

@@ -2,7 +2,7 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
@@ -38,7 +38,8 @@ public sealed interface Continuation {
     TRUNCATE,
     CLONE,
     SMALL_FILE,
-    FOLD
+    FOLD,
+    COMMIT_FILES
   }
 
   /**
@@ -56,7 +57,7 @@ public sealed interface Continuation {
       ExtentRows.PendingEdits last,
       long size,
       long modifiedNs,
-      Command.Link link,
+      CommitFiles.@Nullable Name name,
       boolean release) {}
 
   /** The phases of an {@link EditFile}, in order. */

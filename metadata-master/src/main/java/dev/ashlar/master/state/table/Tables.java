@@ -301,4 +301,9 @@ public class Tables {
   public final boolean isMapPinned(long inode) {
     return !keys(Table.PINNED_MAPS.key(inode), 1).isEmpty();
   }
+
+  /** Counts the chunks that still have the format of level 1, up to {@code limit}. */
+  public final int unmigratedChunks(int limit) {
+    return keys(Table.CHUNKS.key(), limit).size();
+  }
 }

@@ -9,6 +9,7 @@ import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -74,7 +75,7 @@ final class DigestComparisonTest {
 
   private void change(Consumer<Changes> change) {
     try (WriteTxn txn = store.write()) {
-      Changes changes = new Changes(txn, nowNs);
+      Changes changes = new MetadataState().begin(txn, nowNs);
       change.accept(changes);
       changes.flush();
       txn.commit();

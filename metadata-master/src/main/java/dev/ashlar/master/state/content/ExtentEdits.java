@@ -1,0 +1,148 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.extent.ExtentEditor;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.IntToLongFunction;
+
+/** Checks and applies the edits of a file's extent map that a command lists. */
+final class ExtentEdits {
+  /** The most {@link ExtentCommand.StageEdits} parts of one commit. */
+  static final int MAX_PARTS = 256;
+
+  private ExtentEdits() {}
+
+  /** Creates the next version of a file. The edits have been checked. */
+  static void apply(
+      Changes c,
+      InodeRow file,
+      List<Edit> edits,
+      Map<Integer, ChunkRow> chunks,
+      long size,
+      long modifiedNs) {
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    for (Edit edit : edits) {
+      if (edit.slot() == Edit.HOLE) {
+        editor.punch(edit.offset(), edit.offset() + edit.length());
+      } else if (edit.offset() < size) {
+        ChunkRow chunk = Objects.requireNonNull(chunks.get(edit.slot()));
+        editor.write(
+            ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset()).clip(0, size));
+      }
+    }
+    editor.punch(size, file.attr().size());
+    c.putAttr(file, Inodes.content(file.attr(), size, modifiedNs, c.nowNs()));
+  }
+
+  /** Removes the staged parts of a commit, and returns them joined with its last one. */
+  static PendingEdits takeParts(Changes c, long inode, int parts, PendingEdits last) {
+    List<CommittedChunk> chunks = new ArrayList<>();
+    List<Edit> edits = new ArrayList<>();
+    for (int i = 0; i <= parts; i++) {
+      PendingEdits part = i == parts ? last : part(c, inode, i);
+      chunks.addAll(part.chunks());
+      edits.addAll(part.edits());
+      requireCount(
+          Math.max(edits.size(), chunks.size()),
+          ExtentCommand.MAX_ATOMIC_EDITS,
+          "changed ranges in one commit");
+    }
+    new LeaseTable(c).dropPendingEdits(inode);
+    return new PendingEdits(chunks, edits);
+  }
+
+  static void requireVersion(Tables t, Attr file, long base) {
+    long written = Journals.writtenVersion(t, file);
+    if (base != ExtentCommand.LATEST && (base < written || base > file.version())) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          Inodes.path(t, file.inode())
+              + ": the commit is based on version "
+              + base
+              + ", but the file is at version "
+              + file.version());
+    }
+  }
+
+  /** A file may keep a size that its former policy allowed. */
+  static void requireSize(Attr file, long size) {
+    if (size < 0 || size > file.size()) {
+      FileContents.requireValidSize(size, Inodes.policy(file.policy()));
+    }
+  }
+
+  static void requireRange(long offset, long length) {
+    if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
+      throw new Refusal(
+          ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);
+    }
+  }
+
+  static void requireEdits(List<Edit> edits, Map<Integer, ChunkRow> chunks) {
+    edits.forEach(edit -> requireEdit(edit, lengths(chunks)));
+  }
+
+  static void requireEdit(Edit edit, IntToLongFunction chunkLengths) {
+    requireRange(edit.offset(), edit.length());
+    if (edit.slot() != Edit.HOLE) {
+      requireInside(chunkLengths, edit.slot(), edit.chunkOffset(), edit.length());
+    }
+  }
+
+  static IntToLongFunction lengths(Map<Integer, ChunkRow> chunks) {
+    return slot -> {
+      ChunkRow chunk = chunks.get(slot);
+      return chunk == null ? 0 : chunk.storedLength();
+    };
+  }
+
+  static void requireInside(IntToLongFunction chunkLengths, int slot, long offset, long length) {
+    if (offset < 0 || length < 1 || offset > chunkLengths.applyAsLong(slot) - length) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The command lists no chunk in slot "
+              + slot
+              + " that has "
+              + length
+              + " bytes at offset "
+              + offset);
+    }
+  }
+
+  static void requireCommandSize(List<CommittedChunk> chunks, List<?> ranges) {
+    requireCount(chunks.size(), ExtentCommand.MAX_CHUNKS, "chunks in one command");
+    requireCount(ranges.size(), ExtentCommand.MAX_EDITS, "ranges in one command");
+  }
+
+  static void requireCount(int count, int max, String what) {
+    if (count < 0 || count > max) {
+      throw new Refusal(
+          count < 0 ? ErrorCode.INVALID : ErrorCode.TOO_LARGE,
+          "The number of " + what + " must be 0 to " + max + ", not " + count);
+    }
+  }
+
+  static PendingEdits part(Tables t, long inode, int number) {
+    PendingEdits part = t.get(PendingEdits.class, Table.PENDING_EDITS.key(inode, number));
+    if (part == null) {
+      throw new Refusal(ErrorCode.INVALID, "Part " + number + " of the commit was not sent");
+    }
+    return part;
+  }
+}

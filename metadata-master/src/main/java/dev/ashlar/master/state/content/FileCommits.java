@@ -1,0 +1,255 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.access.CommandGuard;
+import dev.ashlar.master.state.extent.ChunkHolder;
+import dev.ashlar.master.state.extent.ExtentEditor;
+import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.ContentChange;
+import dev.ashlar.master.state.table.Continuation.Kind;
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.Created;
+import dev.ashlar.protocol.message.CommitFiles.File;
+import dev.ashlar.protocol.message.CommitFiles.Leased;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Applies {@link CommitFiles} for one client. */
+public final class FileCommits {
+  private final Changes c;
+  private final long client;
+  private final LeaseTable leases;
+  private final FileNamer namer;
+
+  /** Null unless the caller's credentials are restricted. */
+  private final @Nullable CommandGuard guard;
+
+  public FileCommits(Changes c, DirectoryEntries names, long client) {
+    this.c = c;
+    this.client = client;
+    leases = new LeaseTable(c);
+    namer = new FileNamer(c, names);
+    guard = CommandGuard.ifRestricted(c, client);
+  }
+
+  public MasterReply apply(CommitFiles m) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Committing files");
+    long weight =
+        m.files().stream().map(File::name).filter(Objects::nonNull).mapToLong(Name::weight).sum();
+    if (weight > CommitFiles.MAX_NAME_WEIGHT) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "One commit can have "
+              + CommitFiles.MAX_NAME_WEIGHT
+              + " directories or 1 MiB of extended attributes at most");
+    }
+    if (!m.isPack()) {
+      return commitFile(m, Kind.COMMIT_FILES);
+    }
+    if (m.parts() != 0
+        || m.chunks().size() > 1
+        || !m.files().stream().allMatch(FileCommits::isPacked)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A pack has at most one chunk, each of its files is one range of it, and only the new files have names");
+    }
+    return commitPack(m);
+  }
+
+  private static boolean isPacked(File file) {
+    boolean whole =
+        file.edits().isEmpty()
+            ? file.size() == 0
+            : file.edits().size() == 1
+                && file.edits().getFirst().offset() == 0
+                && file.edits().getFirst().length() == file.size();
+    return whole && (file.target() instanceof Created) == (file.name() != null);
+  }
+
+  /**
+   * Commits the file that the chunks are staged under. A large change is left to continuations.
+   *
+   * @param kind decides the reply of the last continuation
+   */
+  public MasterReply commitFile(CommitFiles m, Kind kind) {
+    leases.require(m.inode(), m.epoch(), client);
+    File next = m.files().getFirst();
+    Leased target = (Leased) next.target();
+    InodeRow file = check(target, next);
+    ExtentEdits.requireCount(m.parts(), ExtentEdits.MAX_PARTS, "parts of a commit");
+    ExtentEdits.requireCommandSize(m.chunks(), next.edits());
+    ContentChange change = ContentChanges.of(kind, target, next, m.parts(), m.chunks());
+    if (StepwiseEdit.startIfLarge(c, file.attr(), change)) {
+      return new MasterReply.Done();
+    }
+    PendingEdits all = ExtentEdits.takeParts(c, m.inode(), m.parts(), change.last());
+    Map<Integer, ChunkRow> chunks = new Commits(c).commit(m.inode(), m.epoch(), all.chunks());
+    ExtentEdits.requireEdits(all.edits(), chunks);
+    List<ChunkPlace> spares =
+        target.release() ? List.of() : new Staging(c).stage(m.inode(), m.epoch(), m.next());
+    c.accept();
+    ExtentEdits.apply(c, file, all.edits(), chunks, next.size(), next.modifiedNs());
+    Attr attr = namer.finish(m.inode(), next.name(), target.release());
+    return FilesCommitted.of(attr, new ExtentView(c).usage(attr), spares);
+  }
+
+  /** Checks the next version of a leased file. If all is well, clears the set-ID bits it loses. */
+  private InodeRow check(Leased target, File next) {
+    leases.require(target.inode(), target.epoch(), client);
+    Name name = next.name();
+    if (guard != null && name != null) {
+      guard.checkName(target.inode(), name);
+    }
+    InodeRow file = Inodes.file(c, target.inode());
+    ExtentEdits.requireVersion(c, file.attr(), target.baseVersion());
+    ExtentEdits.requireSize(file.attr(), next.size());
+    namer.check(file, name, target.release());
+    if (guard != null) {
+      guard.clearSetId(target.inode());
+    }
+    return Inodes.file(c, target.inode());
+  }
+
+  /** Commits the chunk of a pack, or refuses the command. Then commits or refuses each file. */
+  public FilesCommitted commitPack(CommitFiles m) {
+    if (!m.chunks().isEmpty() || m.next().count() != 0) {
+      leases.require(m.inode(), m.epoch(), client);
+    }
+    ExtentEdits.requireCount(m.files().size(), CommitFiles.MAX_FILES, "files in one pack");
+    for (File file : m.files()) {
+      if (file.target() instanceof Leased target) {
+        leases.requireIdle(target.inode());
+      }
+    }
+    Map<Integer, ChunkRow> chunks = new Commits(c).commit(m.inode(), m.epoch(), m.chunks());
+    m.files().stream()
+        .flatMap(file -> file.edits().stream())
+        .forEach(edit ->
+            ExtentEdits.requireInside(
+                ExtentEdits.lengths(chunks), edit.slot(), edit.chunkOffset(), edit.length()));
+    List<ChunkPlace> spares = new Staging(c).stage(m.inode(), m.epoch(), m.next());
+    c.accept();
+    for (ChunkRow chunk : chunks.values()) {
+      long pack = c.nextInode();
+      c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
+    }
+    List<PackedOutcome> outcomes = new ArrayList<>();
+    for (File file : m.files()) {
+      try {
+        Attr attr =
+            switch (file.target()) {
+              case Leased target -> replaceContent(target, file, chunks);
+              case Created target -> create(target, file, chunks);
+            };
+        outcomes.add(new PackedOutcome(attr, null));
+      } catch (Refusal refusal) {
+        outcomes.add(new PackedOutcome(null, refusal.reply()));
+      }
+    }
+    return new FilesCommitted(outcomes, null, spares);
+  }
+
+  /** Refuses before it changes anything, because the other files of the pack go ahead. */
+  private Attr replaceContent(Leased target, File next, Map<Integer, ChunkRow> chunks) {
+    InodeRow file = check(target, next);
+    Attr attr = Inodes.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs());
+    FileMap map = c.fileMap(target.inode());
+    boolean simple =
+        map == null
+            ? file.attr().size() == 0
+            : map.totals().extents() <= 1 && map.totals().bytes() == file.attr().size();
+    ContentChange change = ContentChanges.of(Kind.SMALL_FILE, target, next, 0, List.of());
+    if (!simple && !ContentChanges.tryReserve(c, file.attr(), change)) {
+      long holder = ChunkHolder.create(c);
+      chunks.forEach((slot, chunk) -> ChunkHolder.add(c, holder, slot, chunk));
+      StepwiseEdit.start(c, change, holder, ChunkHolder.VERSION);
+      return attr; // this edit cannot fail, and the reply waits for it
+    }
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    editor.punch(0, file.attr().size());
+    extent(next, chunks).ifPresent(editor::write);
+    c.putAttr(file, attr);
+    return namer.finish(target.inode(), null, target.release());
+  }
+
+  /** Refuses before it changes anything, because the other files of the pack go ahead. */
+  private Attr create(Created requested, File file, Map<Integer, ChunkRow> chunks) {
+    Name name = Objects.requireNonNull(file.name());
+    if (guard != null) {
+      guard.checkName(name);
+    }
+    InodeRow directory = namer.check(name);
+    long parent = directory.attr().inode();
+    Created target = guard == null ? requested : guard.assignOwner(requested, parent);
+    Policy policy = Inodes.policyFor(c, parent, target.policy());
+    Optional<ExtentRow> extent = extent(file, chunks);
+    if (extent.isPresent()) {
+      requirePolicy(name, policy, Policies.of(c.policyOf(extent.get().group())));
+    }
+
+    long inode = c.nextInode();
+    int gid = Namespace.group(directory, target.gid());
+    Attr empty =
+        Inodes.fresh(
+            inode,
+            FileType.FILE,
+            target.mode(),
+            target.uid(),
+            gid,
+            0,
+            0,
+            policy.toString(),
+            c.nowNs());
+    Attr attr = Inodes.content(empty, file.size(), file.modifiedNs(), c.nowNs());
+    c.putInode(new InodeRow(attr, 0, "", ""));
+    extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range));
+    namer.link(inode, name);
+    return Inodes.existing(c, inode).attr();
+  }
+
+  /** A narrow code may stand in for a policy that has no more parity. */
+  private static void requirePolicy(Name name, Policy wanted, Policy pack) {
+    if (!pack.equals(wanted) && !(NarrowPolicy.isNarrow(pack) && pack.m() >= wanted.m())) {
+      throw new Refusal(
+          ErrorCode.CONFLICT, name.name() + ": has policy " + wanted + ", its pack " + pack);
+    }
+  }
+
+  /** The only extent of a file in a pack, unless the file is empty. */
+  private static Optional<ExtentRow> extent(File file, Map<Integer, ChunkRow> chunks) {
+    return file.edits().stream()
+        .findFirst()
+        .map(edit ->
+            ExtentRow.of(
+                0,
+                edit.length(),
+                Objects.requireNonNull(chunks.get(edit.slot())),
+                edit.chunkOffset()));
+  }
+}

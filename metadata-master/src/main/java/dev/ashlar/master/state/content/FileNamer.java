@@ -1,0 +1,150 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles.Condition;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a commit that gives a file its name, with missing directories and extended
+ * attributes, and ends its lease. The checks change nothing, and the changes cannot fail after
+ * them.
+ */
+public final class FileNamer {
+  private final Changes c;
+  private final DirectoryEntries names;
+  private final LeaseTable leases;
+
+  /** The deepest directory of a name that exists, and those that must be created below it. */
+  private record Parents(InodeRow existing, List<String> missing) {}
+
+  public FileNamer(Changes c, DirectoryEntries names) {
+    this.c = c;
+    this.names = names;
+    leases = new LeaseTable(c);
+  }
+
+  /** The name that an old command gives, if any. */
+  public static @Nullable Name nameOf(Command.Link link) {
+    return link.parent() == 0 ? null : Name.of(link.parent(), link.name(), link.replace());
+  }
+
+  /** Refuses unless a leased file can get this name, or can do without one. */
+  public void check(InodeRow file, @Nullable Name name, boolean release) {
+    boolean named = file.attr().links() > 0;
+    if (name != null) {
+      if (named) {
+        throw new Refusal(
+            ErrorCode.INVALID,
+            Inodes.path(c, file.attr().inode())
+                + ": has a name already; a commit names only staged files");
+      }
+      var _ = check(name);
+    } else if (release && !named && !Holds.isHeld(c, file.attr().inode())) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A staged file is deleted when its lease ends: give it a name in the commit that releases it");
+    }
+  }
+
+  /**
+   * Refuses unless a file can get this name. Returns the deepest of its directories that exists,
+   * from which the file inherits.
+   */
+  public InodeRow check(Name name) {
+    Parents parents = resolve(name);
+    parents.missing.forEach(Inodes::validName);
+    Inodes.validName(name.name());
+    name.xattrs().forEach(xattr -> Attributes.requireInitial(xattr.name(), xattr.value()));
+    long directory = parents.existing.attr().inode();
+    EntryRow taken = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
+    if (taken != null) {
+      requireReplaceable(directory, name, Inodes.existing(c, taken.inode()).attr());
+    } else if (name.condition().expectsFile()) {
+      String missing = parents.missing.isEmpty() ? name.name() : parents.missing.getFirst();
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, Inodes.path(c, directory, missing) + ": no such file or directory");
+    }
+    return parents.existing;
+  }
+
+  private Parents resolve(Name name) {
+    InodeRow directory = Inodes.directory(c, name.parent());
+    List<String> path = name.directories();
+    int found = 0;
+    for (; found < path.size(); found++) {
+      Inodes.validName(path.get(found));
+      EntryRow entry = c.entry(directory.attr().inode(), path.get(found));
+      if (entry == null) {
+        break;
+      }
+      directory = Inodes.directory(c, entry.inode());
+    }
+    return new Parents(directory, path.subList(found, path.size()));
+  }
+
+  private void requireReplaceable(long directory, Name name, Attr old) {
+    Condition condition = name.condition();
+    if (condition.equals(Condition.ABSENT)) {
+      throw refusal(ErrorCode.EXISTS, directory, name, "already exists");
+    }
+    if (old.isDirectory()) {
+      throw refusal(
+          ErrorCode.IS_DIRECTORY,
+          directory,
+          name,
+          "is a directory, so a file cannot take its place");
+    }
+    // A journal holds synced changes that the version does not count yet.
+    if (condition.expectsFile()
+        && (!condition.equals(new Condition(old.inode(), old.version()))
+            || Journals.openOf(c, old.inode()) != null)) {
+      throw refusal(ErrorCode.EXISTS, directory, name, "was changed or replaced since it was read");
+    }
+  }
+
+  private Refusal refusal(ErrorCode code, long directory, Name name, String reason) {
+    return new Refusal(code, Inodes.path(c, directory, name.name()) + ": " + reason);
+  }
+
+  /** Ends the commit of a leased file: names it and releases its lease, if either is requested. */
+  public Attr finish(long inode, @Nullable Name name, boolean release) {
+    Journals.committed(c, inode);
+    if (name != null) {
+      link(inode, name);
+    }
+    if (release) {
+      leases.end(inode);
+    }
+    return Inodes.existing(c, inode).attr();
+  }
+
+  /** Gives a file a checked name, which another file loses if it has it. */
+  void link(long inode, Name name) {
+    Attr file = Inodes.existing(c, inode).attr();
+    Parents parents = resolve(name);
+    long directory = parents.existing.attr().inode();
+    for (String missing : parents.missing) {
+      Command.Mkdir mkdir =
+          new Command.Mkdir(directory, missing, name.directoryMode(), file.uid(), file.gid());
+      directory = new Namespace(c, names).mkdir(mkdir).attr().inode();
+    }
+    EntryRow replaced = c.entry(directory, name.name());
+    if (replaced != null) {
+      names.remove(directory, name.name(), replaced);
+    }
+    name.xattrs().forEach(xattr -> c.put(Inodes.xattrKey(inode, xattr.name()), xattr.value()));
+    names.add(directory, name.name(), inode);
+  }
+}

@@ -1,0 +1,136 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes content: the next version of one file, or a pack of small files. It needs {@link
+ * dev.ashlar.protocol.FeatureLevel#STEPWISE}, and is answered by {@link
+ * ExtentReply.FilesCommitted}.
+ *
+ * <p>If the only file is {@code inode} itself, it may have any number of chunks and edits, and a
+ * refusal changes nothing. Every other commit is a <em>pack</em>: it has at most one chunk, each
+ * file is one range of that chunk or is empty, and each file succeeds or fails by itself. A chunk
+ * that no file refers to is deleted.
+ *
+ * @param inode the file under whose lease the chunks are staged; 0 for a pack without a chunk
+ * @param parts how many {@link ExtentCommand.StageEdits} parts precede these chunks and edits
+ * @param next chunks to stage afterwards; skipped without an error if they cannot be placed
+ */
+@Tag(3001)
+public record CommitFiles(
+    long inode,
+    long epoch,
+    int parts,
+    List<CommittedChunk> chunks,
+    List<File> files,
+    Allocation next)
+    implements Command.Extension {
+  /** The most files in a pack. */
+  public static final int MAX_FILES = 1_000;
+
+  /** The highest total {@link Name#weight} of a command. */
+  public static final int MAX_NAME_WEIGHT = 4_096;
+
+  /**
+   * The next version of a file. Edits apply in order, so later ones win; then the file is cut or
+   * extended to {@code size}.
+   *
+   * @param modifiedNs 0 for the time of the commit
+   * @param name required for a new file, and allowed for {@link CommitFiles#inode} if it has none
+   */
+  public record File(
+      Target target, List<Edit> edits, long size, long modifiedNs, @Nullable Name name) {
+    /** A file of a pack that consists of {@code size} bytes at an offset of the chunk in a slot. */
+    public static File packed(
+        Target target, int slot, long offset, long size, long modifiedNs, @Nullable Name name) {
+      List<Edit> edits = size == 0 ? List.of() : List.of(new Edit(0, size, slot, offset));
+      return new File(target, edits, size, modifiedNs, name);
+    }
+  }
+
+  /** The file that receives content. */
+  public sealed interface Target {}
+
+  /**
+   * A file that the caller has leased.
+   *
+   * @param baseVersion CONFLICT if the content changed after this version; {@link
+   *     ExtentCommand#LATEST} for any
+   * @param release whether the lease ends
+   */
+  @Tag(1)
+  public record Leased(long inode, long epoch, long baseVersion, boolean release)
+      implements Target {}
+
+  /**
+   * A file that the commit creates. CONFLICT if the pack's chunk does not have the file's policy.
+   *
+   * @param policy text form, or empty to inherit from the directory or else the cluster
+   */
+  @Tag(2)
+  public record Created(int mode, int uid, int gid, String policy) implements Target {}
+
+  /**
+   * Where a file appears, and what appears with it.
+   *
+   * @param directories the path from {@code parent} to the file's directory. Missing ones are
+   *     created with {@code directoryMode} and the file's owner. No symbolic link is followed.
+   */
+  public record Name(
+      long parent,
+      List<String> directories,
+      int directoryMode,
+      String name,
+      Condition condition,
+      List<Xattr> xattrs) {
+    private static final int XATTR_BYTES_PER_UNIT = 256;
+
+    /** A name directly in a directory, without extended attributes. */
+    public static Name of(long parent, String name, boolean replace) {
+      return new Name(
+          parent, List.of(), 0, name, replace ? Condition.ANY : Condition.ABSENT, List.of());
+    }
+
+    /** One for each directory, and for each started 256 bytes of each extended attribute. */
+    public int weight() {
+      return directories.size()
+          + xattrs.stream()
+              .mapToInt(x -> Math.max(1, Math.ceilDiv(x.value().length, XATTR_BYTES_PER_UNIT)))
+              .sum();
+    }
+  }
+
+  /**
+   * What a name must refer to for the commit to take it: this version of this file. The commit
+   * fails with EXISTS if the name refers to anything else, and with NOT_FOUND if it is free.
+   */
+  public record Condition(long inode, long version) {
+    /** The name may be free, or refer to anything but a directory. */
+    public static final Condition ANY = new Condition(-1, 0);
+
+    /** The name must be free. */
+    public static final Condition ABSENT = new Condition(0, 0);
+
+    /** Whether the name must refer to a certain file. */
+    public boolean expectsFile() {
+      return !equals(ANY) && !equals(ABSENT);
+    }
+  }
+
+  /** An extended attribute, with the limits of {@link Command.SetXattr}. */
+  public record Xattr(String name, byte[] value) {}
+
+  /** Whether this commits anything but the one file {@link #inode}. */
+  public boolean isPack() {
+    return files.size() != 1
+        || !(files.getFirst().target() instanceof Leased file)
+        || file.inode() != inode;
+  }
+
+  public CommitFiles withNext(Allocation allocation) {
+    return new CommitFiles(inode, epoch, parts, chunks, files, allocation);
+  }
+}
