@@ -1,14 +1,16 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.batch.Packer;
-import dev.ashlar.client.internal.batch.SmallWriter;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.client.internal.compact.Reencoder;
 import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
-import dev.ashlar.client.internal.file.StagedWriter;
+import dev.ashlar.client.internal.file.PutOptions;
+import dev.ashlar.client.internal.file.PutWriter;
+import dev.ashlar.client.internal.file.SmallFileWriter;
+import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -82,7 +84,8 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final ClientServices services;
   private final ClientSettings config;
   private final MasterClient masters;
-  private final Packer packer;
+  private final Compatibility compatibility;
+  private final SmallFileCommitter smallFiles;
   private final ClusterAdmin admin;
   private final RevocationFeed revocations;
   private final @Nullable Credentials credentials;
@@ -93,7 +96,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     this.config = services.config();
     this.masters = services.masters();
     this.admin = new ClusterAdmin(services, credentials);
-    this.packer = new Packer(services);
+    this.compatibility = new Compatibility(services);
+    this.smallFiles = new SmallFileCommitter(services, compatibility::packWriter);
     this.revocations =
         new RevocationFeed(
             credentials,
@@ -154,14 +158,17 @@ public final class AshlarFileSystem implements AutoCloseable {
             new LeaderFinder(config.masters(), config.candidates()),
             config.masterDeadline(),
             config.masterTry(),
-            host);
+            host,
+            Compatibility.queries());
+    ClusterLevel level = new ClusterLevel(masters);
     return new AshlarFileSystem(
         new ClientServices(
             config.settings(),
             world,
             masters,
+            Compatibility.commits(masters, level),
             toServers,
-            new ClusterLevel(masters),
+            level,
             new BufferPool(config.memoryBytes()),
             new WriteBackMemory(config.memoryBytes()),
             new MemoryBudget(config.memoryBytes()),
@@ -345,11 +352,32 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Starts a new file, which is invisible until it is committed. */
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
+    return stage(parent, List.of(), name, options);
+  }
+
+  /**
+   * Starts a new file at a relative path, such as {@code 2026/12/report}. The commit creates the
+   * directories that are missing then, which needs feature level 4. It follows no symbolic link,
+   * and refuses "." and "..", so the file cannot end up outside {@code directory}.
+   */
+  public FileWriter stageBelow(long directory, String path, StageOptions options)
+      throws AshlarException {
+    List<String> names = List.of(path.split("/", -1));
+    return stage(directory, names.subList(0, names.size() - 1), names.getLast(), options);
+  }
+
+  private FileWriter stage(long parent, List<String> directories, String name, StageOptions options)
+      throws AshlarException {
+    for (String directory : directories) {
+      FileNames.check(directory);
+    }
     FileNames.check(name);
-    return new NewFileWriter(
+    PutOptions put = options.at(parent, directories, name);
+    PutWriter writer =
         config.packBytes() == 0 || options.expectedSize() > config.packBytes()
-            ? StagedWriter.start(services, parent, name, options.internal())
-            : new SmallWriter(services, packer, parent, name, options.internal()));
+            ? compatibility.stream(put)
+            : new SmallFileWriter(config, smallFiles, compatibility::stream, put);
+    return new NewFileWriter(writer, put.name(), () -> options.commitTimeNs(services.world()));
   }
 
   /** Opens the current version of a file for reading. */
@@ -390,7 +418,7 @@ public final class AshlarFileSystem implements AutoCloseable {
       throws AshlarException {
     Command.Create command =
         new Command.Create(parent, name, mode, config.uid(), config.gid(), exclusive, policy);
-    return FileHandle.leased(services, OpenMode.WRITE, command);
+    return new FileHandle(OpenMode.WRITE, compatibility.open(command));
   }
 
   /**
@@ -401,7 +429,7 @@ public final class AshlarFileSystem implements AutoCloseable {
     if (mode == OpenMode.READ) {
       return new FileHandle(mode, CommittedFile.open(services, inode));
     }
-    return FileHandle.leased(services, mode, new Command.AcquireLease(inode));
+    return new FileHandle(mode, compatibility.open(new Command.AcquireLease(inode)));
   }
 
   /**
@@ -523,7 +551,11 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public Attr cloneFile(long sourceInode, long parent, String name, StageOptions options)
       throws AshlarException {
-    return FileCloner.cloneFile(services, sourceInode, parent, name, options.internal());
+    return FileCloner.cloneFile(
+        services,
+        sourceInode,
+        options.at(parent, List.of(), name),
+        () -> options.commitTimeNs(services.world()));
   }
 
   /** Sets a file's policy. Its data follows in the background, or with {@link #reencode}. */
@@ -648,6 +680,14 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   public MasterReply.Space statfs() throws AshlarException {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);
+  }
+
+  Compatibility compatibility() {
+    return compatibility;
+  }
+
+  SmallFileCommitter smallFiles() {
+    return smallFiles;
   }
 
   ClientServices services() {

@@ -1,6 +1,6 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.batch.Packer;
+import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -76,10 +76,10 @@ public record ClientConfig(
               + " bytes of memory for transfers, but was given "
               + memoryBytes);
     }
-    if (packBytes < 0 || packBytes > Packer.MAX_BYTES) {
+    if (packBytes < 0 || packBytes > PackWriter.MAX_BYTES) {
       throw new IllegalArgumentException(
           "Files of up to "
-              + Packer.MAX_BYTES
+              + PackWriter.MAX_BYTES
               + " bytes can share chunks with others, but "
               + packBytes
               + " was given");

@@ -1,6 +1,7 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.compact.Compaction;
+import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -15,6 +16,8 @@ public final class Compactor {
   public static final long MEMORY_BYTES = 64 << 20;
 
   private final Compaction compaction;
+  private final Compatibility compatibility;
+  private final Duration minPackAge;
 
   /**
    * A compactor for a cluster.
@@ -22,7 +25,9 @@ public final class Compactor {
    * @param minPackAge at feature level 1, small packs are left alone until they are this old
    */
   public Compactor(AshlarFileSystem files, Duration minPackAge) {
-    this.compaction = new Compaction(files.services(), minPackAge);
+    this.compaction = new Compaction(files.services());
+    this.compatibility = files.compatibility();
+    this.minPackAge = minPackAge;
   }
 
   /**
@@ -32,7 +37,7 @@ public final class Compactor {
    * @return the number of files and chunks that were compacted
    */
   public int round(BooleanSupplier proceed) throws AshlarException {
-    return compaction.round(proceed, false);
+    return compatibility.compact(compaction, proceed, false, minPackAge);
   }
 
   /**
@@ -40,6 +45,6 @@ public final class Compactor {
    * leaves alone. Fails while too few of them are back.
    */
   public int restorePolicies(BooleanSupplier proceed) throws AshlarException {
-    return compaction.round(proceed, true);
+    return compatibility.compact(compaction, proceed, true, minPackAge);
   }
 }

@@ -1,24 +1,25 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.batch.Packer;
+import dev.ashlar.client.internal.batch.PackWriter;
+import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.file.PutOptions;
-import dev.ashlar.client.internal.file.StagedContent;
-import dev.ashlar.client.internal.file.StagedWriter;
-import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.file.SmallFileWriter;
 import dev.ashlar.client.internal.session.ClientSettings;
+import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.NarrowPolicy;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
-import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates many small files in one directory with one chunk and one commit, from a single thread.
@@ -27,45 +28,41 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public final class FileBatch {
   /** The maximum number of files in a batch. */
-  public static final int MAX_FILES = Command.CommitPack.MAX_FILES;
+  public static final int MAX_FILES = CommitFiles.MAX_FILES;
 
   /** The maximum total size of the files in a batch. */
-  public static final int MAX_BYTES = Packer.MAX_BYTES;
+  public static final int MAX_BYTES = PackWriter.MAX_BYTES;
 
-  private final ClientServices services;
+  private final AshlarFileSystem fs;
   private final long parent;
   private final int mode;
-  private final List<Command.PackedFile> files = new ArrayList<>();
-  private final ByteArrayOutputStream content = new ByteArrayOutputStream();
+  private final List<Entry> files = new ArrayList<>();
+  private int bytes;
+
+  private record Entry(CommitFiles.Name name, byte[] content, long modifiedNs) {}
 
   /** Starts a batch of files with these permission bits and the directory's policy. */
   public FileBatch(AshlarFileSystem fs, long parent, int mode) {
-    services = fs.services();
+    this.fs = fs;
     this.parent = parent;
     this.mode = mode;
   }
 
   /** Copies a file into the batch; TOO_LARGE if it does not fit. */
-  public void add(String name, byte[] bytes) throws AshlarException {
+  public void add(String name, byte[] content) throws AshlarException {
     FileNames.check(name);
-    if (files.size() == MAX_FILES || bytes.length > MAX_BYTES - content.size()) {
+    if (files.size() == MAX_FILES || content.length > MAX_BYTES - bytes) {
       throw new AshlarException(
           ErrorCode.TOO_LARGE,
           "%s does not fit: a batch holds %s files and %s bytes. Commit it first, or use stage()"
               .formatted(name, MAX_FILES, MAX_BYTES));
     }
-    ClientSettings config = services.config();
     files.add(
-        new Command.PackedFile(
-            new Command.Link(parent, name, false),
-            mode,
-            config.uid(),
-            config.gid(),
-            "",
-            content.size(),
-            bytes.length,
-            services.world().wallNs()));
-    content.writeBytes(bytes);
+        new Entry(
+            CommitFiles.Name.of(parent, name, false),
+            content.clone(),
+            fs.services().world().wallNs()));
+    bytes += content.length;
   }
 
   /**
@@ -74,59 +71,58 @@ public final class FileBatch {
    * @return for each file, in order, its attributes or the reason why it was refused
    */
   public List<MasterReply.PackedOutcome> commit() throws AshlarException {
-    if (content.size() == 0) {
-      return submit(0, 0, List.of());
-    }
-    PutOptions options = StageOptions.DEFAULT.withExpectedSize(content.size()).internal();
-    try (StagedContent pack = StagedContent.start(services, "a batch of files", parent, options)) {
-      pack.writer().write(ByteBuffer.wrap(content.toByteArray()));
-      List<MasterReply.PackedOutcome> outcomes =
-          submit(pack.inode(), pack.epoch(), pack.seal().chunks());
-      pack.published();
-      return outcomes;
+    ClientSettings config = fs.services().config();
+    CommitFiles.Created target = new CommitFiles.Created(mode, config.uid(), config.gid(), "");
+    List<SmallFile> packed =
+        files.stream()
+            .map(file ->
+                SmallFile.created(
+                    target, file.name, ByteBuffer.wrap(file.content), file.modifiedNs))
+            .toList();
+    AshlarException failure = null;
+    try {
+      fs.smallFiles().writeNow(packed);
     } catch (AshlarException e) {
-      if (NarrowPolicy.offeredBy(e).isEmpty()) {
+      if (packed.stream().noneMatch(file -> file.outcome().isDone())) {
         throw e;
       }
-      return commitEach();
+      failure = e;
     }
-  }
-
-  /** Single files can use a narrower policy at any feature level that has extents. */
-  private List<MasterReply.PackedOutcome> commitEach() {
-    byte[] bytes = content.toByteArray();
     List<MasterReply.PackedOutcome> outcomes = new ArrayList<>();
-    for (Command.PackedFile file : files) {
-      ErrorReply last = outcomes.isEmpty() ? null : outcomes.getLast().refusal();
-      if (last != null
-          && (last.code() == ErrorCode.UNAVAILABLE || last.code() == ErrorCode.TIMEOUT)) {
-        outcomes.add(outcomes.getLast()); // each further file would wait as long
-        continue;
-      }
-      PutOptions options = StageOptions.DEFAULT.withMode(mode).withReplace(false).internal();
-      try (StagedWriter writer =
-          StagedWriter.start(services, parent, file.link().name(), options)) {
-        var _ = writer.write(ByteBuffer.wrap(bytes, (int) file.offset(), (int) file.length()));
-        outcomes.add(new MasterReply.PackedOutcome(writer.commit(), null));
+    for (int i = 0; i < files.size(); i++) {
+      try {
+        outcomes.add(
+            new MasterReply.PackedOutcome(finish(files.get(i), packed.get(i), failure), null));
       } catch (AshlarException e) {
         outcomes.add(
             new MasterReply.PackedOutcome(
                 null, new ErrorReply(e.code(), String.valueOf(e.getMessage()))));
+        if (e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT) {
+          failure = e; // each further file would wait as long
+        }
       }
     }
     files.clear();
-    content.reset();
+    bytes = 0;
     return outcomes;
   }
 
-  private List<MasterReply.PackedOutcome> submit(
-      long inode, long epoch, List<CommittedChunk> chunks) throws AshlarException {
-    Command command =
-        new Command.CommitPack(
-            inode, epoch, chunks, List.copyOf(files), List.of(), false, new long[0]);
-    MasterReply.Packed reply = services.masters().submit(command, MasterReply.Packed.class);
-    files.clear();
-    content.reset();
-    return reply.outcomes();
+  /** Returns a file's outcome in its pack. A file without one is written alone, unless all fail. */
+  private Attr finish(Entry file, SmallFile packed, @Nullable AshlarException failure)
+      throws AshlarException {
+    CompletableFuture<Optional<Attr>> outcome = packed.outcome();
+    if (outcome.isCompletedExceptionally()) {
+      throw Transport.asAshlar(outcome.exceptionNow());
+    }
+    Optional<Attr> attr = outcome.getNow(Optional.empty());
+    if (attr.isPresent()) {
+      return attr.get();
+    }
+    if (failure != null) {
+      throw failure;
+    }
+    PutOptions options = new PutOptions(file.name, mode, "", file.content.length);
+    return SmallFileWriter.writeAlone(
+        fs.compatibility()::stream, options, packed.content(), file.modifiedNs);
   }
 }

@@ -1,16 +1,10 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.WritableFile;
-import dev.ashlar.client.internal.level1.AppendOnlyFile;
 import dev.ashlar.client.internal.read.ReadableFile;
-import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.Closeable;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -27,20 +21,6 @@ public final class FileHandle implements Closeable {
   FileHandle(OpenMode mode, ReadableFile file) {
     this.mode = mode;
     this.file = file;
-  }
-
-  /** Opens a file for writing with a command that takes its lease. */
-  static FileHandle leased(ClientServices services, OpenMode mode, Command command)
-      throws AshlarException {
-    boolean extents = services.level().hasExtents();
-    MasterReply.Opened opened = services.masters().submit(command, MasterReply.Opened.class);
-    String name = "file " + opened.attr().inode();
-    Lease lease = new Lease(services, opened);
-    return new FileHandle(
-        mode,
-        extents
-            ? new MutableFile(services, name, lease, opened.attr(), new WriterThrottle(services))
-            : new AppendOnlyFile(services, name, lease, opened.attr()));
   }
 
   public long inode() {
@@ -97,9 +77,6 @@ public final class FileHandle implements Closeable {
   }
 
   MutableFile mutable(String feature) throws AshlarException {
-    if (writable() instanceof MutableFile mutable) {
-      return mutable;
-    }
-    throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, AppendOnlyFile.needsUpgrade(feature));
+    return writable().mutable(feature);
   }
 }

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
 
-/** Writes a new file, which becomes visible atomically with {@link #commit}. Not thread-safe. */
+/** Writes a new file, which becomes visible atomically with {@link #commit()}. Not thread-safe. */
 public interface FileWriter extends WritableByteChannel {
   /** Writes all remaining bytes. Blocks while too many are in flight. */
   @Override
@@ -49,6 +49,11 @@ public interface FileWriter extends WritableByteChannel {
    *     whether the file exists
    */
   Attr commit() throws AshlarException;
+
+  /** Like {@link #commit()}, with extended attributes or a condition on the name. */
+  default Attr commit(CommitOptions options) throws AshlarException {
+    throw new UnsupportedOperationException(getClass().getName() + " takes no commit options");
+  }
 
   /** Discards the file unless it was committed. Does not fail. */
   @Override

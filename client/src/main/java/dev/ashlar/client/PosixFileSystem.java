@@ -39,7 +39,7 @@ public final class PosixFileSystem implements Closeable {
     this.fs = fs;
     this.services = fs.services();
     this.lease = new ClientLease(services);
-    this.files = new OpenFileTable(services, lease);
+    this.files = new OpenFileTable(services, lease, fs.smallFiles());
     this.locks = new FileLocks(new LockManager(services, lease, files));
   }
 

@@ -1,6 +1,9 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.file.PutOptions;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.CommitFiles;
+import java.util.List;
 
 /**
  * The options for putting a file.
@@ -14,7 +17,7 @@ import dev.ashlar.client.internal.file.PutOptions;
 public record StageOptions(
     int mode, String policy, boolean replace, long expectedSize, long modifiedNs) {
   /** Stands for the time of the commit. */
-  public static final long NOW = PutOptions.NOW;
+  public static final long NOW = Long.MIN_VALUE;
 
   /** Mode 0644, the directory's policy, replacing, unknown size, and the time of the commit. */
   public static final StageOptions DEFAULT = new StageOptions(0644, "", true, -1, NOW);
@@ -39,7 +42,18 @@ public record StageOptions(
     return new StageOptions(mode, policy, replace, expectedSize, ns);
   }
 
-  PutOptions internal() {
-    return new PutOptions(mode, policy, replace, expectedSize, modifiedNs);
+  PutOptions at(long parent, List<String> directories, String name) {
+    CommitFiles.Condition condition =
+        replace ? CommitFiles.Condition.ANY : CommitFiles.Condition.ABSENT;
+    return new PutOptions(
+        new CommitFiles.Name(parent, directories, 0, name, condition, List.of()),
+        mode,
+        policy,
+        expectedSize);
+  }
+
+  /** The time to commit. Masters read 0 as "now", so the epoch itself is stored 1 ns late. */
+  long commitTimeNs(World world) {
+    return modifiedNs == NOW ? world.wallNs() : modifiedNs == 0 ? 1 : modifiedNs;
   }
 }

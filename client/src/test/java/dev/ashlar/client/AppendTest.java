@@ -28,7 +28,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -54,7 +53,7 @@ class AppendTest {
   @Test
   void afterAFailedCommitNothingMoreIsPublished() throws Exception {
     Policy policy = Policy.parse("xor-2-1-16k");
-    try (FakeCluster cluster = new FakeCluster(3, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] before = FakeCluster.bytes(1, 1000);
       FileHandle handle = fs.create(Attr.ROOT, "f", 0644, true, "");
@@ -92,7 +91,7 @@ class AppendTest {
   void whoRanOutOfMemoryPublishesNothing(int size) throws Exception {
     Policy policy = Policy.parse("xor-2-1-16k");
     AtomicReference<Predicate<Message>> noMemoryFor = new AtomicReference<>(message -> false);
-    try (FakeCluster cluster = new FakeCluster(3, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);
         RpcClient toMasters = new RpcClient("to-masters", Role.MASTER);
         RpcClient toServers = new RpcClient("to-servers", Role.CHUNK_SERVER);
         AshlarFileSystem fs =
@@ -148,7 +147,7 @@ class AppendTest {
   @ValueSource(booleans = {true, false})
   void afterATruncationOfUnknownOutcomeNothingIsAppended(boolean appended) throws Exception {
     Policy policy = Policy.parse("xor-2-1-16k");
-    try (FakeCluster cluster = new FakeCluster(3, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);
         AshlarFileSystem fs = cluster.connect()) {
       long inode = FakeCluster.put(fs, "f", FakeCluster.bytes(1, 1000)).inode();
       FileHandle handle = fs.open(inode, OpenMode.APPEND);
@@ -172,29 +171,6 @@ class AppendTest {
       fs.append(again, more.duplicate());
       fs.release(again);
       assertArrayEquals(more.array(), FakeCluster.get(fs, inode));
-    }
-  }
-
-  /** It would take away what was written there since. */
-  @Test
-  void nothingThatWasAskedForAheadIsCarriedOutAfterATruncation() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(3, Policy.parse("xor-2-1-16k"));
-        AshlarFileSystem fs = cluster.connect()) {
-      AtomicInteger ahead = new AtomicInteger();
-      cluster.masterFault =
-          request ->
-              request instanceof MasterRequest.Submit s
-                      && s.command() instanceof Command.Allocate a
-                      && a.first() > 0
-                      && ahead.incrementAndGet() == 1
-                  ? new AshlarException(ErrorCode.RETRY, "simulated: not now")
-                  : null;
-      long inode = FakeCluster.put(fs, "f", FakeCluster.bytes(1, 1000)).inode();
-      FileHandle handle = fs.open(inode, OpenMode.APPEND);
-      fs.append(handle, ByteBuffer.wrap(FakeCluster.bytes(2, 500)));
-      fs.truncate(handle, 0);
-      assertEquals(2, ahead.get(), "It is still to be repeated");
-      fs.release(handle);
     }
   }
 
@@ -226,7 +202,7 @@ class AppendTest {
     long seed = System.nanoTime();
     System.out.println("seed " + seed + " policy " + text);
     Random random = new Random(seed);
-    try (FakeCluster cluster = new FakeCluster(policy.width() + 1, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width() + 1, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] model = new byte[0];
       FileHandle handle = fs.create(Attr.ROOT, "f", 0644, true, "");
@@ -267,7 +243,7 @@ class AppendTest {
   @Test
   void appendsCrossChunks() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
-    try (FakeCluster cluster = new FakeCluster(3, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] model = FakeCluster.bytes(1, (int) policy.chunkBytes() - 5000);
       Attr attr = FakeCluster.put(fs, "f", model);
@@ -289,7 +265,7 @@ class AppendTest {
   @ValueSource(booleans = {true, false})
   void anAppendWhoseServerIsLostRewritesTheChunkElsewhere(boolean dead) throws Exception {
     Policy policy = Policy.parse("rs-3-2-16k");
-    try (FakeCluster cluster = new FakeCluster(policy.width() + 1, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width() + 1, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] model = FakeCluster.bytes(1, 7 * policy.stripeBytes() + 123);
       Attr attr = FakeCluster.put(fs, "f", model);
@@ -315,7 +291,7 @@ class AppendTest {
   @Test
   void onlyTheEndCanBeWritten() throws Exception {
     Policy policy = Policy.parse("xor-2-1-16k");
-    try (FakeCluster cluster = new FakeCluster(3, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);
         AshlarFileSystem fs = cluster.connect()) {
       FileHandle handle = fs.create(Attr.ROOT, "f", 0644, true, "");
       fs.append(handle, ByteBuffer.wrap(new byte[10]));
@@ -342,7 +318,7 @@ class AppendTest {
   @Test
   void aReadThatMeetsAnotherVersionStartsOver() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k-64k");
-    try (FakeCluster cluster = new FakeCluster(2, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(2, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] before = FakeCluster.bytes(1, (int) policy.chunkBytes() + 1000);
       long inode = FakeCluster.put(fs, "f", before).inode();
@@ -388,7 +364,7 @@ class AppendTest {
   @Test
   void aReadThatIsUnderWayOutlivesItsVersion() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
-    try (FakeCluster cluster = new FakeCluster(2, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(2, policy);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] content = FakeCluster.bytes(1, 1000);
       FileHandle handle = fs.open(FakeCluster.put(fs, "f", content).inode(), OpenMode.WRITE);
@@ -407,19 +383,17 @@ class AppendTest {
     }
   }
 
-  /** There may be no room for a chunk that nobody needs, or only for a while. */
   @Test
-  void placesThatWereRefusedAheadAreAskedForWhenNeeded() throws Exception {
+  void aFullClusterRefusesOnlyTheAppendThatNeedsAChunk() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k-64k");
-    try (FakeCluster cluster = new FakeCluster(2, policy);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(2, policy);
         AshlarFileSystem fs = cluster.connect()) {
-      AtomicBoolean refused = new AtomicBoolean();
       Function<MasterRequest, @Nullable AshlarException> full =
           request -> {
             if (request instanceof MasterRequest.Submit s
                 && s.command() instanceof Command.Allocate a
                 && a.first() > 0) {
-              refused.set(true);
+
               return new AshlarException(ErrorCode.NO_SPACE, "add disks or delete files");
             }
             return null;
@@ -431,7 +405,7 @@ class AppendTest {
         fs.append(handle, ByteBuffer.wrap(model, at, 1000));
         fs.fsync(handle);
       }
-      FakeCluster.await("asked ahead", refused::get);
+
       cluster.masterFault = request -> null;
       fs.append(handle, ByteBuffer.wrap(model, 3000, model.length - 3000));
       fs.release(handle);

@@ -3,7 +3,7 @@ package dev.ashlar.client;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.ashlar.client.internal.batch.Packer;
+import dev.ashlar.client.internal.batch.PackWriter;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +24,7 @@ class ConfigAndPathsTest {
     assertThrows(IllegalArgumentException.class, () -> ClientConfig.of("localhost:0"));
     assertThrows(IllegalArgumentException.class, () -> ClientConfig.of(" , "));
     ClientConfig config = ClientConfig.of("localhost:1");
-    int most = Packer.MAX_BYTES;
+    int most = PackWriter.MAX_BYTES;
     assertEquals(most, config.withPacking(most, 1).packBytes());
     assertThrows(IllegalArgumentException.class, () -> config.withPacking(most + 1, 1));
     assertThrows(IllegalArgumentException.class, () -> config.withPacking(-1, 1));

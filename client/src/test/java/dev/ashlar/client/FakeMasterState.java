@@ -1,21 +1,30 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.buffer.RangeMap;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +49,7 @@ final class FakeMasterState {
     List<Integer> servers = List.of();
     long present;
     int[] roots = new int[0];
+    String policy = "";
   }
 
   private static final class File {
@@ -50,6 +60,15 @@ final class FakeMasterState {
     long sliceLength;
     final TreeMap<Integer, Chunk> chunks = new TreeMap<>();
     final TreeMap<Integer, Chunk> staged = new TreeMap<>();
+    final RangeMap<Piece> extents = new RangeMap<>();
+  }
+
+  private record Piece(long offset, long end, Chunk chunk, long chunkOffset)
+      implements RangeMap.Range<Piece> {
+    @Override
+    public Piece slice(long from, long to) {
+      return new Piece(from, to, chunk, chunkOffset + from - offset);
+    }
   }
 
   private record Result(MasterReply reply) {}
@@ -63,6 +82,7 @@ final class FakeMasterState {
   private long nextChunk = 1;
   private long nextEpoch = 1;
   private int nextServer;
+  private boolean extents = true;
   private IntFunction<Long> placed = index -> -1L;
   private final List<MasterRequest.ReportBad> reports = new ArrayList<>();
   private final Map<String, Integer> counts = new HashMap<>();
@@ -70,6 +90,11 @@ final class FakeMasterState {
   FakeMasterState(List<FakeChunkServer> servers, Policy policy) {
     this.servers = servers;
     this.policy = policy;
+  }
+
+  /** Makes this a master of the first release, which knows neither feature levels nor extents. */
+  synchronized void predateExtents() {
+    extents = false;
   }
 
   synchronized MasterReply answer(MasterRequest request) throws AshlarException {
@@ -81,6 +106,11 @@ final class FakeMasterState {
       case MasterRequest.Resolve r ->
           new MasterReply.Resolved(
               named(r.path().substring(1)).attr, Attr.ROOT, r.path().substring(1));
+      case FeatureRequest.GetFeatures _ when extents ->
+          new FeatureReply.Features(FeatureLevel.LATEST, FeatureLevel.LATEST, false, 0);
+      case ExtentRequest.GetExtents g when extents -> extents(file(g.inode()));
+      case ExtentRequest.OpenExtents o when extents -> extents(named(o.path().substring(1)));
+      case ExtentRequest.Renew r when extents -> alive(r.epochs());
       case MasterRequest.GetLayout g -> layout(g);
       case MasterRequest.Open o ->
           layout(
@@ -92,15 +122,7 @@ final class FakeMasterState {
               packed(file(g.inode())).stream()
                   .map(f -> new MasterReply.PackFile(f.attr.inode(), f.sliceOffset, f.sliceLength))
                   .toList());
-      case MasterRequest.KeepAlive k -> {
-        List<Long> lost = new ArrayList<>();
-        for (long epoch : k.epochs()) {
-          if (files.values().stream().noneMatch(f -> f.epoch == epoch)) {
-            lost.add(epoch);
-          }
-        }
-        yield new MasterReply.Alive(lost.stream().mapToLong(Long::longValue).toArray());
-      }
+      case MasterRequest.KeepAlive k -> alive(k.epochs());
       case MasterRequest.ReportBad r -> {
         reports.add(r);
         yield new MasterReply.Done();
@@ -109,6 +131,13 @@ final class FakeMasterState {
           throw new AshlarException(
               ErrorCode.UNSUPPORTED_VERSION, "unknown before feature levels: " + request);
     };
+  }
+
+  private MasterReply alive(long[] epochs) {
+    return new MasterReply.Alive(
+        Arrays.stream(epochs)
+            .filter(epoch -> files.values().stream().noneMatch(f -> f.epoch == epoch))
+            .toArray());
   }
 
   private MasterReply submit(MasterRequest.Submit s) throws AshlarException {
@@ -166,6 +195,12 @@ final class FakeMasterState {
         }
         yield new MasterReply.Allocated(places);
       }
+      case ExtentCommand.AllocateChunks a -> {
+        File file = leased(a.inode(), a.epoch());
+        Arrays.stream(a.discardSlots()).forEach(file.staged::remove);
+        yield new MasterReply.Allocated(allocate(file, a.allocation()));
+      }
+      case CommitFiles c -> commitFiles(c);
       case Command.Commit c -> commit(c);
       case Command.CommitPack c -> commitPack(c);
       case Command.ReleaseLease r -> {
@@ -210,6 +245,7 @@ final class FakeMasterState {
     Policy p = Policy.parse(file.attr.policy());
     Chunk committed = file.chunks.get(index);
     Chunk chunk = new Chunk();
+    chunk.policy = p.toString();
     if (committed != null && !fresh) {
       chunk.id = committed.id;
       chunk.version = committed.version + 1;
@@ -259,6 +295,88 @@ final class FakeMasterState {
         places,
         chunk.roots,
         token);
+  }
+
+  private List<ChunkPlace> allocate(File file, ExtentCommand.Allocation a) throws AshlarException {
+    List<ChunkPlace> places = new ArrayList<>();
+    for (int i = 0; i < a.count(); i++) {
+      places.add(allocate(file, a.firstSlot() + i, true, a.avoidGroups().length > 0));
+    }
+    return places;
+  }
+
+  private MasterReply commitFiles(CommitFiles c) throws AshlarException {
+    File staging = new File();
+    Map<Integer, Chunk> chunks = Map.of();
+    if (c.inode() != 0) {
+      staging = leased(c.inode(), c.epoch());
+      chunks = new HashMap<>(staging.staged);
+      commitChunks(staging, c.chunks());
+    }
+    counts.merge(c.isPack() ? "CommitPack" : "Commit", 1, Integer::sum);
+    List<MasterReply.PackedOutcome> outcomes = new ArrayList<>();
+    for (CommitFiles.File next : c.files()) {
+      try {
+        outcomes.add(new MasterReply.PackedOutcome(commitFile(next, chunks), null));
+      } catch (AshlarException e) {
+        if (!c.isPack()) {
+          throw e;
+        }
+        outcomes.add(new MasterReply.PackedOutcome(null, new ErrorReply(e.code(), e.getMessage())));
+      }
+    }
+    return new ExtentReply.FilesCommitted(
+        outcomes, new ExtentReply.Usage(0, 0, 0, 0), allocate(staging, c.next()));
+  }
+
+  private Attr commitFile(CommitFiles.File next, Map<Integer, Chunk> chunks)
+      throws AshlarException {
+    CommitFiles.Name name = next.name();
+    if (name != null
+        && !name.condition().equals(CommitFiles.Condition.ANY)
+        && names.containsKey(name.name())) {
+      throw new AshlarException(ErrorCode.EXISTS, name.name() + " exists");
+    }
+    File file =
+        switch (next.target()) {
+          case CommitFiles.Leased target -> leased(target.inode(), target.epoch());
+          case CommitFiles.Created target -> file(stage(target.policy(), 0).attr().inode());
+        };
+    for (ExtentCommand.Edit edit : next.edits()) {
+      file.extents.remove(edit.offset(), edit.offset() + edit.length());
+      if (edit.slot() != ExtentCommand.Edit.HOLE) {
+        Chunk chunk = chunks.get(edit.slot());
+        file.extents.put(
+            new Piece(edit.offset(), edit.offset() + edit.length(), chunk, edit.chunkOffset()));
+        file.chunks.put((int) (edit.offset() / Policy.parse(chunk.policy).chunkBytes()), chunk);
+      }
+    }
+    file.extents.remove(next.size(), Long.MAX_VALUE);
+    file.attr =
+        changed(file.attr, name == null ? file.attr.links() : 1, next.size(), next.modifiedNs());
+    if (name != null) {
+      names.put(name.name(), file.attr.inode());
+    }
+    if (!(next.target() instanceof CommitFiles.Leased target) || target.release()) {
+      file.epoch = 0;
+      file.staged.clear();
+    }
+    return file.attr;
+  }
+
+  private MasterReply extents(File file) {
+    List<ExtentReply.Extent> listed = new ArrayList<>();
+    List<ExtentReply.Chunk> chunks = new ArrayList<>();
+    for (Piece piece : file.extents.toList()) {
+      listed.add(
+          new ExtentReply.Extent(piece.offset, piece.length(), chunks.size(), piece.chunkOffset));
+      int index = (int) (piece.offset / Policy.parse(piece.chunk.policy).chunkBytes());
+      chunks.add(
+          new ExtentReply.Chunk(
+              piece.chunk.policy, place(index, piece.chunk, piece.chunk.present, 0), false));
+    }
+    return new ExtentReply.Extents(
+        file.attr, file.attr.version(), listed, chunks, Long.MAX_VALUE, FeatureLevel.LATEST);
   }
 
   private MasterReply commit(Command.Commit c) throws AshlarException {
@@ -386,7 +504,9 @@ final class FakeMasterState {
       staged.present = mask;
       staged.roots = done.roots();
       staged.base = 0;
-      file.chunks.put(done.index(), staged);
+      if (!extents) {
+        file.chunks.put(done.index(), staged);
+      }
       if (done.index() == 0) {
         file.pack = null;
       }

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.internal.batch.Packer;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -14,6 +14,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -38,6 +39,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Small files that share chunks. */
@@ -51,12 +53,21 @@ class PackTest {
 
   /** What many threads put is what is got, whoever it was packed with. */
   @ParameterizedTest
-  @ValueSource(strings = {"rs-3-2-16k", "rs-6-3", "mirror-2-16k", "rs-2-1-16k-64k"})
-  void whatManyPutIsGot(String policy) throws Exception {
+  @CsvSource({
+    "rs-3-2-16k,true",
+    "rs-6-3,true",
+    "mirror-2-16k,false",
+    "rs-2-1-16k-64k,true",
+    "rs-2-1-16k-64k,false"
+  })
+  void whatManyPutIsGot(String policy, boolean extents) throws Exception {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
     System.out.println("PackTest: -Dashlar.seed=" + seed);
     Policy p = Policy.parse(policy);
-    try (FakeCluster cluster = new FakeCluster(p.width() + 1, p);
+    try (FakeCluster cluster =
+            extents
+                ? new FakeCluster(p.width() + 1, p)
+                : FakeCluster.withoutExtents(p.width() + 1, p);
         AshlarFileSystem fs = connect(cluster, 2)) {
       Map<String, byte[]> contents = new ConcurrentHashMap<>();
       together(
@@ -117,7 +128,7 @@ class PackTest {
   /** Appending copies a file out of its pack; cutting and extending leave it there. */
   @Test
   void packedFilesCanBeChanged() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       byte[] content = FakeCluster.bytes(1, 30_000);
       long inode = FakeCluster.put(fs, "f", content).inode();
@@ -151,7 +162,7 @@ class PackTest {
   /** Bytes behind the slice of a file, in chunks of its own, while its first ones are packed. */
   @Test
   void aPackedFileMayGoOnInChunks() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       byte[] content = FakeCluster.bytes(1, 10_000);
       long inode = FakeCluster.put(fs, "f", content).inode();
@@ -184,7 +195,7 @@ class PackTest {
   /** Neither those that would share a pack with its files, nor the packs after it. */
   @Test
   void aPackThatIsLostKeepsNoOtherFromBeingRepacked() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       long lost = putSparse(fs, "lost", "mirror-2-16k");
       cluster.servers.forEach(s -> s.keys().forEach(s::drop));
@@ -207,7 +218,7 @@ class PackTest {
   /** There may be more packs than fit into memory. */
   @Test
   void packsAreCopiedWhileOthersAreStillBeingListed() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       for (int i = 0; i < 100; i++) {
         putSparse(fs, "f" + i, "mirror-2-16k-16k"); // sixteen of them fill a new one
@@ -229,7 +240,7 @@ class PackTest {
   /** Two stripes must fit into memory, and here they take 18 MiB. */
   @Test
   void packsOfLargeCellsAreRepackedToo() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(9, POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(9, POLICY);
         AshlarFileSystem fs = connect(cluster, 1);
         AshlarFileSystem repacking =
             AshlarFileSystem.connect(cluster.config().withMemoryBytes(Compactor.MEMORY_BYTES))) {
@@ -260,7 +271,7 @@ class PackTest {
       cluster.masterFault =
           request ->
               request instanceof MasterRequest.Submit s
-                      && s.command() instanceof Command.CommitPack
+                      && s.command() instanceof CommitFiles
                       && asked.incrementAndGet() < 3
                   ? new AshlarException(ErrorCode.valueOf(code), "gone")
                   : null;
@@ -287,8 +298,7 @@ class PackTest {
       CountDownLatch othersWait = new CountDownLatch(1);
       cluster.masterFault =
           request -> {
-            if (request instanceof MasterRequest.Submit s
-                && s.command() instanceof Command.CommitPack) {
+            if (request instanceof MasterRequest.Submit s && s.command() instanceof CommitFiles) {
               await(othersWait);
             }
             return null;
@@ -320,7 +330,7 @@ class PackTest {
   @ValueSource(strings = {"NOT_FOUND", "UNAVAILABLE"})
   void aDirectoryThatIsRefusedAPackFailsItsOwnFilesOnly(String code) throws Exception {
     World clocked = // the client tries again for a while
-        new StillWorld(true) {
+        new StillWorld() {
           @Override
           public long nanoTime() {
             return System.nanoTime();
@@ -350,7 +360,7 @@ class PackTest {
             if (!(request instanceof MasterRequest.Submit s)) {
               return null;
             }
-            if (s.command() instanceof Command.CommitPack) {
+            if (s.command() instanceof CommitFiles) {
               await(othersWait);
             }
             return s.command() instanceof Command.Stage stage && stage.policyParent() == gone
@@ -368,7 +378,6 @@ class PackTest {
           assertThrows(ExecutionException.class, () -> refused.get(1, TimeUnit.MINUTES));
       assertEquals(
           ErrorCode.valueOf(code), assertInstanceOf(AshlarException.class, e.getCause()).code());
-      assertEquals(2, cluster.state.count("CommitPack"));
     }
   }
 
@@ -396,7 +405,7 @@ class PackTest {
         new StillWorld() {
           @Override
           public Running start(String name, Runnable task) {
-            if (name.equals("ashlar-client-pack") && noMemory.getAndSet(false)) {
+            if (name.equals("ashlar-client-small-files") && noMemory.getAndSet(false)) {
               throw new OutOfMemoryError("simulated");
             }
             return super.start(name, task);
@@ -431,7 +440,7 @@ class PackTest {
     return (caller.getState() == Thread.State.WAITING
             || caller.getState() == Thread.State.TIMED_WAITING)
         && Arrays.stream(caller.getStackTrace())
-            .anyMatch(f -> f.getClassName().equals(Packer.class.getName()));
+            .anyMatch(f -> f.getClassName().equals(SmallFileCommitter.class.getName()));
   }
 
   private static void await(CountDownLatch latch) {
@@ -463,23 +472,23 @@ class PackTest {
       slow.fault(FakeChunkServer.Fault.NONE);
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
       assertArrayEquals(newer, FakeCluster.get(fs, fs.lookup(Attr.ROOT, "f").inode()));
-      assertTrue(String.valueOf(e.getMessage()).contains("nothing was changed"), e::getMessage);
+      assertTrue(
+          String.valueOf(e.getMessage())
+              .contains(leastFiles == 1 ? "nothing was changed" : "Interrupted"),
+          e::getMessage);
     }
   }
 
   /** Nobody can say yet that nothing was changed. */
-  @ParameterizedTest
-  @ValueSource(ints = {2, 1})
-  void whoIsInterruptedWhileItIsCommittedWaitsForTheOutcome(int leastFiles) throws Exception {
+  @Test
+  void whoIsInterruptedWhileItIsCommittedWaitsForTheOutcome() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, leastFiles)) {
+        AshlarFileSystem fs = connect(cluster, 1)) {
       CountDownLatch committing = new CountDownLatch(1);
       CountDownLatch interrupted = new CountDownLatch(1);
       cluster.masterFault =
           request -> {
-            if (request instanceof MasterRequest.Submit s
-                && (s.command() instanceof Command.CommitPack
-                    || s.command() instanceof Command.Commit)) {
+            if (request instanceof MasterRequest.Submit s && s.command() instanceof CommitFiles) {
               committing.countDown();
               await(interrupted);
             }

@@ -11,7 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkRequest;
-import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
@@ -182,7 +182,7 @@ class ReadFaultsTest {
         moved.forEach(server -> server.fault(FakeChunkServer.Fault.REFUSE));
         cluster.masterFault =
             request -> {
-              if (request instanceof MasterRequest.GetLayout) {
+              if (request instanceof ExtentRequest.GetExtents) {
                 moved.forEach(server -> server.fault(FakeChunkServer.Fault.NONE));
               }
               return null;

@@ -10,7 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
@@ -205,7 +205,7 @@ class SessionTest {
   }
 
   private static boolean isCommit(Message message) {
-    return message instanceof MasterRequest.Submit s && s.command() instanceof Command.Commit;
+    return message instanceof MasterRequest.Submit s && s.command() instanceof CommitFiles;
   }
 
   /** A snapshot may take minutes; given up too early, it would be begun anew by every master. */

@@ -55,7 +55,7 @@ class WorkPerOperationTest {
 
   private void mark() {
     commands = cluster.state.count("Submit");
-    queries = cluster.state.count("GetLayout");
+    queries = cluster.state.count("GetExtents");
     writes = cluster.servers.stream().mapToInt(FakeChunkServer::writes).sum();
     reads = cluster.servers.stream().mapToInt(FakeChunkServer::reads).sum();
   }
@@ -81,13 +81,13 @@ class WorkPerOperationTest {
     assertEquals(4, writes(), "one block and its parity, sealed with the last bytes");
     mark();
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-    assertEquals(1, cluster.state.count("GetLayout") - queries);
+    assertEquals(1, cluster.state.count("GetExtents") - queries);
     assertEquals(1, reads(), "the block that has it, hedges aside");
     try (FileReader reader = fs.reader("/f")) {
       assertEquals(SMALL, reader.attr().size());
     }
-    assertEquals(1, cluster.state.count("Open"), "its name and its places in one question");
-    assertEquals(1, cluster.state.count("GetLayout") - queries);
+    assertEquals(1, cluster.state.count("OpenExtents"), "its name and its places in one question");
+    assertEquals(1, cluster.state.count("GetExtents") - queries);
   }
 
   /** One command each, and one more for the first, which nothing was staged for. */
@@ -109,7 +109,7 @@ class WorkPerOperationTest {
     assertEquals(18, writes(), "two pieces of 1 MiB for each of 9 blocks");
     mark();
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-    assertEquals(1, cluster.state.count("GetLayout") - queries);
+    assertEquals(1, cluster.state.count("GetExtents") - queries);
     assertEquals(12, reads(), "two for each of 6 blocks");
     mark();
     try (FileReader reader = fs.reader(attr.inode())) {

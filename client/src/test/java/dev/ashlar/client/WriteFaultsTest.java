@@ -11,7 +11,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkRequest;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -233,7 +233,7 @@ class WriteFaultsTest {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       AtomicInteger asked = new AtomicInteger();
-      cluster.state.placed(index -> index == 1 && asked.incrementAndGet() <= times ? placed : -1L);
+      cluster.state.placed(index -> index >= 1 && asked.incrementAndGet() <= times ? placed : -1L);
       byte[] content = FakeCluster.bytes(1, (int) POLICY.chunkBytes() + 200 * STRIPE);
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
@@ -272,7 +272,7 @@ class WriteFaultsTest {
    */
   @Test
   void aMoveThatFailsInTheMiddleHoldsNoMemory() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(2 * POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(2 * POLICY.width(), POLICY);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withBlockTimeout(Duration.ofMillis(500)))) {
       long inode = FakeCluster.put(fs, "f", FakeCluster.bytes(1, 10 * STRIPE)).inode();
@@ -341,8 +341,7 @@ class WriteFaultsTest {
     cluster.masterFault =
         request ->
             request instanceof MasterRequest.Submit s
-                    && s.command() instanceof Command.Allocate a
-                    && a.fresh()
+                    && s.command() instanceof ExtentCommand.AllocateChunks
                 ? new AshlarException(ErrorCode.NO_SPACE, "add disks or delete files")
                 : null;
   }
@@ -567,7 +566,7 @@ class WriteFaultsTest {
   /** What a short file does not need is not kept from others while it is sent. */
   @Test
   void aShortFileHoldsWhatItNeeds() throws Exception {
-    try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
+    try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       FileHandle handle = fs.create(Attr.ROOT, "f", 0644, true, "");
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.STALL));

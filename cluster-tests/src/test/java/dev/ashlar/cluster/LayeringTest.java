@@ -157,6 +157,43 @@ class LayeringTest {
           "dev.ashlar.client.internal.level1");
 
   @ArchTest
+  static final ArchRule LEVEL_1_CLIENT_HAS_ONE_ENTRY_POINT =
+      ArchRuleDefinition.classes()
+          .that()
+          .resideInAPackage("dev.ashlar.client.internal.level1")
+          .and()
+          .arePublic()
+          .should()
+          .haveSimpleName("Compatibility");
+
+  @ArchTest
+  static final ArchRule ONLY_THE_LEVEL_1_CLIENT_SENDS_OLD_COMMANDS =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideInAnyPackage(CLIENT, CLI)
+          .and()
+          .resideOutsideOfPackage("dev.ashlar.client.internal.level1")
+          .should()
+          .dependOnClassesThat()
+          .haveNameMatching(
+              ".*(Command\\$(Allocate|Commit|CommitPack|CommitExtents|CommitSmallFiles)|MasterRequest\\$(Open|GetLayout|KeepAlive))");
+
+  /**
+   * The dispatcher of commands, and the handlers of old requests, whose names begin with
+   * FixedChunk.
+   */
+  @ArchTest
+  static final ArchRule NOTHING_CURRENT_USES_THE_LEVEL_1_STATE =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideOutsideOfPackage("dev.ashlar.master.state.level1")
+          .and()
+          .haveNameNotMatching(".*\\.(MetadataState|FixedChunk\\w+)(\\$.*)?")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("dev.ashlar.master.state.level1");
+
+  @ArchTest
   static final ArchRule STATE_DOES_NOT_USE_ITS_READERS =
       never("dev.ashlar.master.state..", "dev.ashlar.master.[placement|healing|query]..");
 

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -261,7 +262,7 @@ class MutableFilesTest {
     fs.fsync(handle);
     assertArrayEquals(model, read(handle));
     assertEquals(
-        List.of("WriteBlock", "WriteBlock", "CommitExtents"),
+        List.of("WriteBlock", "WriteBlock", "CommitFiles"),
         requests.stream().filter(name -> !Set.of("Renew", "ReadBlock").contains(name)).toList());
   }
 
@@ -272,7 +273,7 @@ class MutableFilesTest {
     overwrite(handle, model, 100, 1000);
     byte[] synced = model.clone();
     client.once(
-        ExtentCommand.CommitExtents.class,
+        CommitFiles.class,
         (_, forward) ->
             assertDoesNotThrow(() -> {
               overwrite(handle, model, 0, 2000);
@@ -324,7 +325,7 @@ class MutableFilesTest {
     long version = fs.getattr(handle.inode()).version();
     overwrite(handle, model, 100, 1000);
     client.once(
-        ExtentCommand.CommitExtents.class,
+        CommitFiles.class,
         (_, forward) -> {
           if (applied) {
             forward.get().join().close();
@@ -342,9 +343,9 @@ class MutableFilesTest {
   void chunkRejectedAtCommitIsWrittenAgain() throws IOException {
     List<CommittedChunk> rejected = new ArrayList<>();
     client.once(
-        ExtentCommand.CommitExtents.class,
+        CommitFiles.class,
         (request, _) -> {
-          rejected.addAll(((ExtentCommand.CommitExtents) request).chunks());
+          rejected.addAll(((CommitFiles) request).chunks());
           return InterceptedClient.failure(
               ErrorCode.CONFLICT, "Chunk " + rejected.getFirst().index() + ": too few good blocks");
         });

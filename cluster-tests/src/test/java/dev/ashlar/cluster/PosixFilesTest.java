@@ -27,6 +27,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
@@ -363,7 +364,7 @@ class PosixFilesTest {
     OpenFile first = create(a, "f");
     try (OpenFile second = create(b, "f")) {
       interruptAt(
-          PosixCommand.CommitSmallFiles.class,
+          CommitFiles.class,
           () -> {
             first.append(UTF_8.encode("1"));
             first.sync();
@@ -373,7 +374,7 @@ class PosixFilesTest {
       interruptAt(PosixRequest.AwaitLease.class, () -> first.append(UTF_8.encode("x")));
       second.append(UTF_8.encode("4"));
       interruptAt(
-          ExtentCommand.CommitExtents.class,
+          CommitFiles.class,
           () -> {
             first.append(UTF_8.encode("5"));
             first.close();

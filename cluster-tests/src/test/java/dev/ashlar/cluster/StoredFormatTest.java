@@ -1,15 +1,24 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.FileBatch;
+import dev.ashlar.client.FileReader;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -62,6 +71,9 @@ final class StoredFormatTest {
                 () -> fs.cloneFile(added, Attr.ROOT, "copy", StageOptions.DEFAULT));
         assertTrue(e.getMessage().contains("ashlar upgrade"), e::getMessage);
       }
+      if (!rebooted) {
+        writeSmallFiles(fs, level);
+      }
       cluster.run("upgrade").mustSucceed();
       assertEquals(FeatureLevel.LATEST, fs.featureLevel());
       if (level == FeatureLevel.INITIAL) {
@@ -70,6 +82,40 @@ final class StoredFormatTest {
       FixtureFiles.verify(fs, FeatureLevel.EXTENTS);
       FixtureFiles.expect(fs, "added", FixtureFiles.bytes(9, 170_000));
       cluster.run("fsck", "--verify").mustSucceed();
+    }
+  }
+
+  /** The routes of small files, which use older commands below the latest level. */
+  private static void writeSmallFiles(AshlarFileSystem fs, int level) throws IOException {
+    byte[] content = FixtureFiles.bytes(4, 3_000);
+    long directory = fs.mkdirs("/small-files", 0755).inode();
+    FileBatch batch = new FileBatch(fs, directory, 0644);
+    batch.add("a", new byte[7]);
+    batch.add("b", content);
+    assertArrayEquals(content, read(fs, batch.commit().getLast().attr().inode()));
+    if (level >= FeatureLevel.EXTENTS) {
+      try (PosixFileSystem posix = new PosixFileSystem(fs);
+          OpenFile file = posix.create(directory, "c", 0644, new Owner(0, 0), true)) {
+        file.append(ByteBuffer.wrap(content));
+        assertArrayEquals(content, read(fs, file.sync().inode()));
+      }
+    }
+    try (FileWriter writer = fs.stage(directory, "d", StageOptions.DEFAULT)) {
+      CommitOptions tagged = CommitOptions.DEFAULT.withXattr("user.a", content);
+      if (level >= FeatureLevel.STEPWISE) {
+        assertArrayEquals(content, fs.getxattr(writer.commit(tagged).inode(), "user.a"));
+      } else {
+        AshlarException e = assertThrows(AshlarException.class, () -> writer.commit(tagged));
+        assertTrue(e.getMessage().contains("ashlar upgrade"), e::getMessage);
+      }
+    }
+  }
+
+  private static byte[] read(AshlarFileSystem fs, long inode) throws IOException {
+    try (FileReader reader = fs.reader(inode)) {
+      ByteBuffer content = ByteBuffer.allocate((int) reader.size());
+      reader.read(0, content);
+      return content.array();
     }
   }
 

@@ -1,8 +1,8 @@
 package dev.ashlar.client.internal.compact;
 
-import dev.ashlar.client.internal.batch.Packer;
+import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import java.util.ArrayList;
@@ -15,12 +15,12 @@ import java.util.TreeMap;
  * space, and small packs once they add up to a large one. So no byte is copied again and again.
  * Keeps only one open batch per policy, because the candidates may not fit into memory.
  */
-final class ChunkPlan {
+public final class ChunkPlan {
   /** A pack below this fraction of the largest pack is small. */
   private static final int SMALL_DIVISOR = 4;
 
   /** A pack with this many files is not small, however few bytes it has. */
-  private static final int MANY_FILES = Command.CommitPack.MAX_FILES / 2;
+  private static final int MANY_FILES = CommitFiles.MAX_FILES / 2;
 
   /** The least space that is worth repointing one extent. */
   private static final int BYTES_PER_REFERENCE = 256;
@@ -28,7 +28,7 @@ final class ChunkPlan {
   private final Map<String, Group> open = new TreeMap<>();
 
   /** Takes the next page of candidates and returns the batches that are complete. */
-  List<List<ChunkCandidate>> next(ChunkCandidates page) {
+  public List<List<ChunkCandidate>> next(ChunkCandidates page) {
     List<List<ChunkCandidate>> batches = new ArrayList<>();
     for (ChunkCandidate chunk : page.chunks()) {
       open.computeIfAbsent(chunk.policy(), Group::new).offer(chunk, batches);
@@ -39,7 +39,7 @@ final class ChunkPlan {
     return batches;
   }
 
-  static boolean mostlyDead(ChunkCandidate chunk) {
+  public static boolean mostlyDead(ChunkCandidate chunk) {
     return chunk.liveBytes() < chunk.storedBytes() / 2;
   }
 
@@ -56,7 +56,7 @@ final class ChunkPlan {
     private long references;
 
     Group(String policy) {
-      this.maxBytes = Math.min(Packer.MAX_BYTES, Policy.parse(policy).chunkBytes());
+      this.maxBytes = Math.min(PackWriter.MAX_BYTES, Policy.parse(policy).chunkBytes());
     }
 
     void offer(ChunkCandidate chunk, List<List<ChunkCandidate>> batches) {
@@ -66,7 +66,7 @@ final class ChunkPlan {
         return;
       }
       if (bytes + chunk.liveBytes() > maxBytes
-          || references + chunk.references() > Command.CommitPack.MAX_FILES) {
+          || references + chunk.references() > CommitFiles.MAX_FILES) {
         drainTo(batches);
       }
       chunks.add(chunk);

@@ -13,7 +13,6 @@ import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -40,13 +39,18 @@ public final class Compaction {
   /** One file gets this much of a round, so that it cannot keep space from being reclaimed. */
   private static final long MAX_BYTES_PER_FILE = 4L << 30;
 
+  /** Lists the chunks that may be worth emptying, and moves their live bytes. */
+  public interface Chunks {
+    ChunkCandidates list(long after, int limit) throws AshlarException;
+
+    void evacuate(List<ChunkCandidate> batch) throws AshlarException;
+  }
+
   private interface Step {
     void run() throws AshlarException;
   }
 
   private final ClientServices services;
-  private final Duration minPackAge;
-  private final LevelOnePacks packs;
 
   /**
    * The version of each file that was last merged. Merging one of two diverged clones fragments the
@@ -64,25 +68,31 @@ public final class Compaction {
   private int compacted;
   private @Nullable AshlarException failure;
 
-  public Compaction(ClientServices services, Duration minPackAge) {
+  public Compaction(ClientServices services) {
     this.services = services;
-    this.minPackAge = minPackAge;
-    this.packs = new LevelOnePacks(services);
   }
 
   /** Visits either the data that has a narrow policy, or all other candidates. */
   public int round(BooleanSupplier proceed, boolean narrowOnly) throws AshlarException {
+    this.narrowOnly = narrowOnly;
+    return round(() -> {
+      compactFiles(proceed);
+      if (!narrowOnly) {
+        compactChunks(new RelocatedChunks(), proceed);
+      }
+    });
+  }
+
+  /** Visits only the candidates that {@code chunks} lists. */
+  public int round(BooleanSupplier proceed, Chunks chunks) throws AshlarException {
+    return round(() -> compactChunks(chunks, proceed));
+  }
+
+  private int round(Step steps) throws AshlarException {
     compacted = 0;
     failure = null;
     unwritable.clear();
-    this.narrowOnly = narrowOnly;
-    boolean extents = services.level().hasExtents();
-    if (extents) {
-      compactFiles(proceed);
-    }
-    if (!narrowOnly) {
-      compactChunks(extents, proceed);
-    }
+    steps.run();
     if (failure != null) {
       throw failure;
     }
@@ -190,26 +200,17 @@ public final class Compaction {
     }
   }
 
-  private void compactChunks(boolean extents, BooleanSupplier proceed) throws AshlarException {
+  private void compactChunks(Chunks chunks, BooleanSupplier proceed) throws AshlarException {
     ChunkPlan plan = new ChunkPlan();
     long after = 0;
     do {
-      ChunkCandidates page =
-          extents
-              ? services
-                  .masters()
-                  .query(new ExtentRequest.ListChunkCandidates(after, PAGE), ChunkCandidates.class)
-              : packs.list(after, PAGE, minPackAge);
+      ChunkCandidates page = chunks.list(after, PAGE);
       for (List<ChunkCandidate> batch : plan.next(page)) {
         attempt(
             proceed,
             batch.getFirst().policy(),
             () -> {
-              if (extents) {
-                evacuate(batch);
-              } else {
-                packs.copy(batch);
-              }
+              chunks.evacuate(batch);
               compacted += batch.size();
             });
       }
@@ -217,20 +218,31 @@ public final class Compaction {
     } while (after != 0 && proceed.getAsBoolean());
   }
 
-  private void evacuate(List<ChunkCandidate> batch) throws AshlarException {
-    Relocator relocator =
-        new Relocator(services, CodeCache.policy(batch.getFirst().policy()), true, _ -> {})
-            .allowNarrow();
-    for (ChunkCandidate candidate : batch) {
-      ExtentReply.LiveRanges live =
-          Relocator.liveRanges(services.masters(), candidate.group(), candidate.chunk());
-      if (live != null) {
-        StoredChunk chunk = StoredChunk.of(live.chunk());
-        for (ExtentReply.Range range : live.ranges()) {
-          relocator.add(List.of(new Extent(0, range.length(), chunk, range.offset())));
+  /** Empties chunks by relocating their extents. */
+  private final class RelocatedChunks implements Chunks {
+    @Override
+    public ChunkCandidates list(long after, int limit) throws AshlarException {
+      return services
+          .masters()
+          .query(new ExtentRequest.ListChunkCandidates(after, limit), ChunkCandidates.class);
+    }
+
+    @Override
+    public void evacuate(List<ChunkCandidate> batch) throws AshlarException {
+      Relocator relocator =
+          new Relocator(services, CodeCache.policy(batch.getFirst().policy()), true, _ -> {})
+              .allowNarrow();
+      for (ChunkCandidate candidate : batch) {
+        ExtentReply.LiveRanges live =
+            Relocator.liveRanges(services.masters(), candidate.group(), candidate.chunk());
+        if (live != null) {
+          StoredChunk chunk = StoredChunk.of(live.chunk());
+          for (ExtentReply.Range range : live.ranges()) {
+            relocator.add(List.of(new Extent(0, range.length(), chunk, range.offset())));
+          }
         }
       }
+      relocator.finish();
     }
-    relocator.finish();
   }
 }

@@ -11,6 +11,7 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
+import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -159,8 +160,9 @@ final class Relocator {
   }
 
   private void move(Copy copy) throws AshlarException {
-    try (Lease scratch = Lease.ofNewFile(services, 0, 0, policy.toString());
-        ChunkAllocator allocator = new ChunkAllocator(services, scratch)) {
+    try (StagingFile staging = StagingFile.create(services, 0, 0, policy.toString(), false);
+        Lease scratch = staging.lease()) {
+      ChunkAllocator allocator = staging.allocator();
       allocator.useReserve(useReserve);
       if (!mayNarrow) {
         allocator.requireExactPolicy();

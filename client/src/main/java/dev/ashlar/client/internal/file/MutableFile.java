@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.file;
 
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.read.ByteRange;
 import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.ReadableFile;
@@ -10,12 +11,13 @@ import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
+import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.MasterReply;
@@ -73,7 +75,7 @@ public final class MutableFile implements WritableFile {
   private final Lease lease;
   private final Throttle throttle;
   private final LongSupplier modifiedClock;
-  private final @Nullable GroupCommitter smallCommits;
+  private final @Nullable SmallFileCommitter smallFiles;
   private final ChunkAllocator allocator;
   private final PendingChanges pending;
   private final Publisher publisher;
@@ -110,7 +112,7 @@ public final class MutableFile implements WritableFile {
 
   /**
    * @param modifiedClock supplies the modification time for each commit
-   * @param smallCommits if not null, publishes the file while it is small
+   * @param smallFiles if not null, publishes the file while it is small
    */
   public MutableFile(
       ClientServices services,
@@ -119,14 +121,47 @@ public final class MutableFile implements WritableFile {
       Attr attr,
       Throttle throttle,
       LongSupplier modifiedClock,
-      @Nullable GroupCommitter smallCommits) {
+      @Nullable SmallFileCommitter smallFiles) {
+    this(
+        services,
+        name,
+        lease,
+        attr,
+        throttle,
+        modifiedClock,
+        smallFiles,
+        new ChunkAllocator(services, lease));
+  }
+
+  /** Continues a file that has no name yet, whose current version is {@code attr}. */
+  MutableFile(ClientServices services, String name, StagingFile file, Attr attr) {
+    this(
+        services,
+        name,
+        file.lease(),
+        attr,
+        Throttle.NONE,
+        services.world()::wallNs,
+        null,
+        file.allocator());
+  }
+
+  private MutableFile(
+      ClientServices services,
+      String name,
+      Lease lease,
+      Attr attr,
+      Throttle throttle,
+      LongSupplier modifiedClock,
+      @Nullable SmallFileCommitter smallFiles,
+      ChunkAllocator allocator) {
     this.modifiedClock = modifiedClock;
-    this.smallCommits = smallCommits;
+    this.smallFiles = smallFiles;
     this.services = services;
     this.name = name;
     this.lease = lease;
     this.throttle = throttle;
-    this.allocator = new ChunkAllocator(services, lease);
+    this.allocator = allocator;
     int bufferBytes =
         Math.clamp(
             Long.highestOneBit(services.config().memoryBytes() / 4),
@@ -140,6 +175,11 @@ public final class MutableFile implements WritableFile {
     this.commitLock = new Mutex(services.world());
     this.writeLock = new Mutex(services.world());
     services.writeBack().register(flusher);
+  }
+
+  @Override
+  public MutableFile mutable(String feature) {
+    return this;
   }
 
   @Override
@@ -174,11 +214,6 @@ public final class MutableFile implements WritableFile {
 
   int pendingEdits() {
     return pending.edits();
-  }
-
-  /** See {@link ChunkAllocator#startAtSlot}. */
-  void startAtSlot(int slot) {
-    allocator.startAtSlot(slot);
   }
 
   public void useReserve(boolean allowed) {
@@ -443,7 +478,7 @@ public final class MutableFile implements WritableFile {
     try (var _ = writeLock.lock()) {
       snapshot = snapshot();
     }
-    publish(snapshot, modifiedClock.getAsLong(), Command.Link.NONE, false);
+    publish(snapshot, modifiedClock.getAsLong(), null, false);
     applyThrottle();
   }
 
@@ -517,16 +552,16 @@ public final class MutableFile implements WritableFile {
       }
       snapshot = snapshot();
     }
-    publish(snapshot, journaledModifiedNs, Command.Link.NONE, false);
+    publish(snapshot, journaledModifiedNs, null, false);
   }
 
   private void publish(
-      PendingChanges.Snapshot snapshot, long modifiedNs, Command.Link link, boolean release)
+      PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
-    if (smallCommits == null
-        || !link.equals(Command.Link.NONE)
-        || !publisher.tryPublishShared(smallCommits, snapshot, modifiedNs, release)) {
-      publisher.publish(snapshot, modifiedNs, link, release);
+    if (smallFiles == null
+        || newName != null
+        || !publisher.tryPublishShared(smallFiles, snapshot, modifiedNs, release)) {
+      publisher.publish(snapshot, modifiedNs, newName, release);
     }
   }
 
@@ -560,7 +595,7 @@ public final class MutableFile implements WritableFile {
     try (var _ = commitLock.lock();
         var _ = writeLock.lock()) {
       if (needsCommit(pending.sequence())) {
-        publish(snapshot(), modifiedClock.getAsLong(), Command.Link.NONE, false);
+        publish(snapshot(), modifiedClock.getAsLong(), null, false);
       }
       long cloned = 0;
       if (length > 0) {
@@ -601,17 +636,17 @@ public final class MutableFile implements WritableFile {
 
   @Override
   public void release() throws AshlarException {
-    var _ = release(modifiedClock.getAsLong(), Command.Link.NONE);
+    var _ = release(modifiedClock.getAsLong(), null);
   }
 
-  /** Publishes all changes, names the file if there is a link, and closes it. */
-  Attr release(long modifiedNs, Command.Link link) throws AshlarException {
+  /** Publishes all changes, gives the file a name if there is one, and closes it. */
+  Attr release(long modifiedNs, @Nullable Name newName) throws AshlarException {
     try (var _ = commitLock.lock();
         var _ = writeLock.lock()) {
       if (!closed) {
         try {
-          if (needsCommit(pending.sequence()) || !link.equals(Command.Link.NONE)) {
-            publish(snapshot(), modifiedNs, link, true);
+          if (needsCommit(pending.sequence()) || newName != null) {
+            publish(snapshot(), modifiedNs, newName, true);
             applyThrottle();
           }
           lease.release();

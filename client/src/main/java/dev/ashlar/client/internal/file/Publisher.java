@@ -1,5 +1,7 @@
 package dev.ashlar.client.internal.file;
 
+import dev.ashlar.client.internal.batch.SmallFile;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentCache;
@@ -17,15 +19,20 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
@@ -53,9 +60,10 @@ final class Publisher implements AutoCloseable {
   private record Commit(
       PendingChanges.Snapshot snapshot,
       List<Extent> extents,
-      ExtentCommand.CommitExtents command) {}
+      CommitFiles.Leased target,
+      CommitFiles command) {}
 
-  private record SharedCommit(PendingChanges.Snapshot snapshot, GroupCommitter.Request request) {}
+  private record SharedCommit(PendingChanges.Snapshot snapshot, SmallFile file, boolean release) {}
 
   private final ClientServices services;
   private final String name;
@@ -168,7 +176,9 @@ final class Publisher implements AutoCloseable {
     SharedCommit earlier = shared;
     if (earlier != null) {
       try {
-        await(earlier);
+        if (!await(earlier)) {
+          pending.endSnapshot(earlier.snapshot());
+        }
       } catch (AshlarException e) {
         if (shared != null) { // otherwise it has failed, and its changes are pending again
           throw e;
@@ -190,19 +200,19 @@ final class Publisher implements AutoCloseable {
               .masters()
               .query(new ExtentRequest.GetUsage(lease.inode()), ExtentReply.FileUsage.class);
       if (rejectedFlush(commit.snapshot(), e) != null
-          || current.attr().version() == commit.command().baseVersion()) {
+          || current.attr().version() == commit.target().baseVersion()) {
         pending.endSnapshot(commit.snapshot());
         inDoubt = null;
       } else {
         allocator.discard(commit.command().next());
-        applied(commit, new ExtentReply.Committed(current.attr(), current.usage(), List.of()));
+        applied(commit, FilesCommitted.of(current.attr(), current.usage(), List.of()));
       }
     }
   }
 
   /** Publishes a snapshot atomically. After a failure its changes are still pending. */
   void publish(
-      PendingChanges.Snapshot snapshot, long modifiedNs, Command.Link link, boolean release)
+      PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
     try {
       for (PendingChanges.Flush flush : snapshot.flushes().reversed()) { // older ones are under way
@@ -211,7 +221,7 @@ final class Publisher implements AutoCloseable {
       Map<PendingChanges.Flush, Integer> rewrites = new HashMap<>();
       while (true) {
         try {
-          Commit commit = prepare(snapshot, modifiedNs, link, release);
+          Commit commit = prepare(snapshot, modifiedNs, newName, release);
           inDoubt = commit;
           send(commit);
           return;
@@ -235,10 +245,13 @@ final class Publisher implements AutoCloseable {
 
   /**
    * Like {@link #publish}, in a chunk shared with other files. Returns false, and does nothing,
-   * unless the snapshot rewrites a small file completely.
+   * unless the snapshot rewrites a small file completely and the committer takes it.
    */
   boolean tryPublishShared(
-      GroupCommitter group, PendingChanges.Snapshot snapshot, long modifiedNs, boolean release)
+      SmallFileCommitter committer,
+      PendingChanges.Snapshot snapshot,
+      long modifiedNs,
+      boolean release)
       throws AshlarException {
     Policy policy = policy();
     ByteBuffer content =
@@ -248,39 +261,43 @@ final class Publisher implements AutoCloseable {
     if (content == null) {
       return false;
     }
+    CommitFiles.Leased target = lease.target(ExtentCommand.LATEST, release);
     SharedCommit commit =
         new SharedCommit(
-            snapshot,
-            new GroupCommitter.Request(
-                lease, policy, content, modifiedNs, release, new CompletableFuture<>()));
-    if (!group.offer(commit.request())) {
-      return false;
-    }
+            snapshot, SmallFile.leased(target, policy.toString(), content, modifiedNs), release);
+    committer.submit(commit.file());
     shared = commit;
-    await(commit);
-    return true;
+    return await(commit);
   }
 
-  private void await(SharedCommit commit) throws AshlarException {
-    CompletableFuture<Attr> outcome = commit.request().outcome();
+  /** Returns false if the committer declined the file. Its snapshot is then still open. */
+  private boolean await(SharedCommit commit) throws AshlarException {
+    CompletableFuture<Optional<Attr>> outcome = commit.file().outcome();
+    Optional<Attr> committed;
     try {
-      reload(
+      committed =
           Detached.await(
-              services.world(), outcome, services.config().masterDeadline(), "Writing " + name));
+              services.world(), outcome, services.config().masterDeadline(), "Writing " + name);
     } catch (AshlarException e) {
       if (outcome.isCompletedExceptionally()) {
         endShared();
       }
       throw e;
     }
+    if (committed.isEmpty()) {
+      shared = null;
+      return false;
+    }
+    reload(committed.get());
     usage = new ExtentReply.Usage(attr.size(), 1, 0, 0);
     leasedVersion.accumulateAndGet(attr.version(), Math::max);
     pending.forget(commit.snapshot());
     publishedSequence = commit.snapshot().sequence();
     endShared();
-    if (commit.request().release()) {
+    if (commit.release()) {
       lease.releasedByCommit();
     }
+    return true;
   }
 
   private void endShared() {
@@ -299,7 +316,7 @@ final class Publisher implements AutoCloseable {
       publish(
           new PendingChanges.Snapshot(publishedSequence, attr.size(), List.of(hole), List.of()),
           services.world().wallNs(),
-          Command.Link.NONE,
+          null,
           false);
     }
   }
@@ -312,7 +329,7 @@ final class Publisher implements AutoCloseable {
 
   /** Builds the commit, after staging the parts that do not fit into one command. */
   private Commit prepare(
-      PendingChanges.Snapshot snapshot, long modifiedNs, Command.Link link, boolean release)
+      PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
     List<Extent> extents = pending.extents(snapshot);
     List<ExtentCommand.Edit> edits = extents.stream().map(Publisher::edit).toList();
@@ -334,21 +351,20 @@ final class Publisher implements AutoCloseable {
               part(edits, i, ExtentCommand.MAX_EDITS));
       services.masters().submit(stage, MasterReply.Done.class);
     }
-    return new Commit(
-        snapshot,
-        extents,
-        new ExtentCommand.CommitExtents(
-            lease.inode(),
-            lease.epoch(),
-            attr.version(),
-            last,
-            part(chunks, last, ExtentCommand.MAX_CHUNKS),
+    CommitFiles.Leased target = lease.target(attr.version(), release);
+    CommitFiles.File file =
+        new CommitFiles.File(
+            target,
             part(edits, last, ExtentCommand.MAX_EDITS),
             snapshot.size(),
             modifiedNs,
-            link,
-            release,
-            allocator.refill(policy(), release ? 0 : chunks.size())));
+            newName);
+    ExtentCommand.Allocation next = allocator.refill(policy(), release ? 0 : chunks.size());
+    return new Commit(
+        snapshot,
+        extents,
+        target,
+        lease.commit(last, part(chunks, last, ExtentCommand.MAX_CHUNKS), file, next));
   }
 
   private static <T> List<T> part(List<T> all, int index, int size) {
@@ -356,7 +372,7 @@ final class Publisher implements AutoCloseable {
         Math.min(all.size(), index * size), Math.min(all.size(), (index + 1) * size));
   }
 
-  private static ExtentCommand.Edit edit(Extent extent) {
+  static ExtentCommand.Edit edit(Extent extent) {
     return extent.isHole()
         ? ExtentCommand.Edit.hole(extent.offset(), extent.length())
         : new ExtentCommand.Edit(
@@ -364,18 +380,18 @@ final class Publisher implements AutoCloseable {
   }
 
   private void send(Commit commit) throws AshlarException {
-    applied(commit, services.masters().submit(commit.command(), ExtentReply.Committed.class));
+    applied(commit, services.commits().send(commit.command(), false));
   }
 
-  private void applied(Commit commit, ExtentReply.Committed reply) {
+  private void applied(Commit commit, FilesCommitted reply) {
     attr = reply.attr();
-    usage = reply.usage();
+    usage = Objects.requireNonNull(reply.usage());
     leasedVersion.accumulateAndGet(attr.version(), Math::max);
     cache.apply(attr.version(), commit.extents()); // before the overlay stops covering them
     pending.published(commit.snapshot());
     publishedSequence = commit.snapshot().sequence();
     inDoubt = null;
-    if (commit.command().release()) {
+    if (commit.target().release()) {
       lease.releasedByCommit();
     }
     allocator.addSpares(commit.command().next(), reply.next());

@@ -16,4 +16,7 @@ public interface WritableFile extends ReadableFile {
   Attr truncate(long size) throws AshlarException;
 
   void checkLease() throws AshlarException;
+
+  /** This file as one that can be changed anywhere, or an error that names {@code feature}. */
+  MutableFile mutable(String feature) throws AshlarException;
 }

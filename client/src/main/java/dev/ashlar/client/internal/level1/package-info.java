@@ -1,4 +1,7 @@
-/** Writing to clusters at feature level 1, whose files have no extents. Not public API. */
+/**
+ * All that only clusters below the latest feature level need. Its only public class is {@code
+ * Compatibility}. Not public API.
+ */
 @NullMarked
 package dev.ashlar.client.internal.level1;
 

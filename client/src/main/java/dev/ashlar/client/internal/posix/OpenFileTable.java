@@ -1,6 +1,6 @@
 package dev.ashlar.client.internal.posix;
 
-import dev.ashlar.client.internal.batch.SmallCommits;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Detached;
@@ -32,7 +32,7 @@ public final class OpenFileTable {
   private final ClientServices services;
   private final ClientLease lease;
   private final HoldRegistry holds;
-  private final SmallCommits smallCommits;
+  private final SmallFileCommitter smallFiles;
   private final Map<Long, Used> files = new LinkedHashMap<>();
 
   /** The final attributes of closed files, for answers that their last commit overtook. */
@@ -41,17 +41,17 @@ public final class OpenFileTable {
   /** The files that may have a journal. */
   private final Set<SharedFile> journaling = new LinkedHashSet<>();
 
-  public OpenFileTable(ClientServices services, ClientLease lease) {
+  public OpenFileTable(ClientServices services, ClientLease lease, SmallFileCommitter smallFiles) {
     this.services = services;
     this.lease = lease;
     this.holds = new HoldRegistry(services, lease);
-    this.smallCommits = new SmallCommits(services);
+    this.smallFiles = smallFiles;
   }
 
   private synchronized SharedFile use(long inode) {
     Used used = files.get(inode);
     SharedFile file =
-        used == null ? new SharedFile(services, lease, holds, smallCommits, inode) : used.file;
+        used == null ? new SharedFile(services, lease, holds, smallFiles, inode) : used.file;
     files.put(inode, new Used(file, used == null ? 1 : used.users + 1));
     return file;
   }

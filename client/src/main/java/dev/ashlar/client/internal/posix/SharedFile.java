@@ -1,6 +1,6 @@
 package dev.ashlar.client.internal.posix;
 
-import dev.ashlar.client.internal.batch.SmallCommits;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.read.CommittedFile;
@@ -84,7 +84,7 @@ public final class SharedFile {
 
   private final ClientServices services;
   private final ClientLease clientLease;
-  private final SmallCommits smallCommits;
+  private final SmallFileCommitter smallFiles;
   private final long inode;
   private final PublishedView published;
   private final FileHold hold;
@@ -102,11 +102,11 @@ public final class SharedFile {
       ClientServices services,
       ClientLease clientLease,
       HoldRegistry holds,
-      SmallCommits smallCommits,
+      SmallFileCommitter smallFiles,
       long inode) {
     this.services = services;
     this.clientLease = clientLease;
-    this.smallCommits = smallCommits;
+    this.smallFiles = smallFiles;
     this.inode = inode;
     this.published = new PublishedView(services, inode);
     this.gate = new Mutex(services.world());
@@ -210,7 +210,7 @@ public final class SharedFile {
               opened.attr(),
               new WriterThrottle(services),
               () -> modifiedNs,
-              smallCommits);
+              smallFiles);
       writing = new Writing(file, lease, services.world().nanoTime() + trustedNs);
       published.unpin();
     }

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterRequest;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -17,10 +18,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param attr null unless {@code version} is the current one
  * @param extents extents and holes without gaps, at least one, from the requested offset
- * @param pack a level-1 pack that the reader must pin itself, or null
  */
-public record ExtentPage(
-    @Nullable Attr attr, long version, List<Extent> extents, @Nullable Attr pack) {
+public record ExtentPage(@Nullable Attr attr, long version, List<Extent> extents) {
   /** Masters answer a page of this many extents without queueing it. */
   static final int SMALL = 16;
 
@@ -35,18 +34,9 @@ public record ExtentPage(
   /** The first page of the current version of a path, pinned. */
   static ExtentPage open(MasterClient masters, String path, boolean followLast)
       throws AshlarException {
-    try {
-      return of(
-          masters.query(
-              new ExtentRequest.OpenExtents(path, followLast, SMALL, masters.clientId()),
-              ExtentReply.Extents.class),
-          0);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-      return ChunkLayouts.open(masters, path, followLast);
-    }
+    MasterRequest request =
+        new ExtentRequest.OpenExtents(path, followLast, SMALL, masters.clientId());
+    return of(masters.query(request, ExtentReply.Extents.class), 0);
   }
 
   /**
@@ -54,17 +44,10 @@ public record ExtentPage(
    */
   static ExtentPage pinned(MasterClient masters, long inode, long version, long offset, int limit)
       throws AshlarException {
-    try {
-      return query(
-          masters,
-          new ExtentRequest.GetExtents(
-              inode, version, offset, Long.MAX_VALUE, limit, masters.clientId()));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-      return ChunkLayouts.fetch(masters, inode, offset, limit);
-    }
+    return query(
+        masters,
+        new ExtentRequest.GetExtents(
+            inode, version, offset, Long.MAX_VALUE, limit, masters.clientId()));
   }
 
   /** A page of the current version, not pinned. */
@@ -81,7 +64,7 @@ public record ExtentPage(
     return of(masters.query(request, ExtentReply.Extents.class), request.offset());
   }
 
-  private static ExtentPage of(ExtentReply.Extents reply, long offset) throws AshlarException {
+  public static ExtentPage of(ExtentReply.Extents reply, long offset) throws AshlarException {
     List<StoredChunk> chunks = new ArrayList<>();
     for (ExtentReply.Chunk chunk : reply.chunks()) {
       chunks.add(StoredChunk.of(chunk));
@@ -90,11 +73,11 @@ public record ExtentPage(
         reply.extents().stream()
             .map(e -> new Extent(e.offset(), e.end(), chunks.get(e.chunk()), e.chunkOffset()))
             .toList();
-    return new ExtentPage(
-        reply.attr(), reply.version(), withHoles(data, offset, reply.end()), null);
+    return new ExtentPage(reply.attr(), reply.version(), withHoles(data, offset, reply.end()));
   }
 
-  static List<Extent> withHoles(List<Extent> data, long from, long to) throws AshlarException {
+  private static List<Extent> withHoles(List<Extent> data, long from, long to)
+      throws AshlarException {
     if (to <= from) {
       throw new AshlarException(
           ErrorCode.INTERNAL, "The master returned an empty page of extents at offset " + from);

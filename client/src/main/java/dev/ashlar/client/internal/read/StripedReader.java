@@ -1,17 +1,16 @@
 package dev.ashlar.client.internal.read;
 
 import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.GatheringByteChannel;
 import java.nio.channels.WritableByteChannel;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -27,53 +26,63 @@ public final class StripedReader implements AutoCloseable {
   private final String name;
   private final Attr attr;
   private final ExtentCache extents;
-  private final List<KeepAlive.Pin> pins = new ArrayList<>(2);
+  private final Pages pages;
+  private final ExtentRequest.Pin pin;
   private final ReentrantLock sequential = new ReentrantLock();
   private @Nullable ContentStream stream;
   private long expectedNext;
   private volatile boolean closed;
 
-  private StripedReader(ClientServices services, String name, Attr attr) {
+  /** Fetches and pins a page of the version that is read. */
+  public interface Pages {
+    ExtentPage fetch(long offset, int limit) throws AshlarException;
+  }
+
+  /** Reads the version of which {@code first} is the first page. {@code name} is for messages. */
+  public StripedReader(ClientServices services, String name, ExtentPage first, Pages pages) {
     this.services = services;
     this.name = name;
-    this.attr = attr;
+    this.attr = Objects.requireNonNull(first.attr());
+    this.pages = pages;
     this.extents = new ExtentCache(services.world(), this::fetch);
+    this.pin = new ExtentRequest.Pin(attr.inode(), attr.version());
+    extents.add(first);
+    services.keepAlive().pin(pin); // last, or a failure would leave it to be renewed forever
   }
 
   /** Opens the current version. {@code name} is for messages. */
   public static StripedReader open(ClientServices services, String name, long inode)
       throws AshlarException {
-    long askedNs = services.world().nanoTime();
-    ExtentPage first =
-        ExtentPage.pinned(services.masters(), inode, ExtentCommand.LATEST, 0, ExtentPage.SMALL);
-    return of(services, name, requireFile(name, first), askedNs);
+    return open(
+        services,
+        name,
+        ExtentPage.pinned(services.masters(), inode, ExtentCommand.LATEST, 0, ExtentPage.SMALL));
   }
 
   /** Opens the current version of the file at this path. */
   public static StripedReader open(ClientServices services, String path, boolean followLast)
       throws AshlarException {
-    long askedNs = services.world().nanoTime();
-    return of(
+    return open(services, path, ExtentPage.open(services.masters(), path, followLast));
+  }
+
+  private static StripedReader open(ClientServices services, String name, ExtentPage first)
+      throws AshlarException {
+    Attr file = requireFile(name, first);
+    return new StripedReader(
         services,
-        path,
-        requireFile(path, ExtentPage.open(services.masters(), path, followLast)),
-        askedNs);
+        name,
+        first,
+        (offset, limit) ->
+            ExtentPage.pinned(services.masters(), file.inode(), file.version(), offset, limit));
   }
 
-  /** Opens a level-1 pack, including its unreferenced bytes: NOT_FOUND if it is gone. */
-  public static StripedReader openPack(ClientServices services, long inode) throws AshlarException {
-    long askedNs = services.world().nanoTime();
-    return of(
-        services, "pack " + inode, ChunkLayouts.fetch(services.masters(), inode, 0, 1), askedNs);
-  }
-
-  private static ExtentPage requireFile(String name, ExtentPage first) throws AshlarException {
+  private static Attr requireFile(String name, ExtentPage first) throws AshlarException {
     Attr attr = first.attr();
     if (attr == null) {
       throw new AshlarException(ErrorCode.NOT_FOUND, name + " no longer exists");
     }
     if (attr.type() == FileType.FILE) {
-      return first;
+      return attr;
     }
     String type =
         attr.type() == FileType.SYMLINK
@@ -84,34 +93,9 @@ public final class StripedReader implements AutoCloseable {
         name + " is a " + type + ": it has no content to read");
   }
 
-  private static StripedReader of(
-      ClientServices services, String name, ExtentPage first, long askedNs) {
-    StripedReader reader = new StripedReader(services, name, Objects.requireNonNull(first.attr()));
-    try {
-      reader.extents.add(first);
-      reader.pin(reader.attr, askedNs);
-      if (first.pack() != null) {
-        reader.pin(first.pack(), askedNs);
-      }
-      return reader;
-    } catch (Throwable e) { // even for OutOfMemoryError, or the pin would be renewed forever
-      reader.close();
-      throw e;
-    }
-  }
-
-  private void pin(Attr version, long askedNs) {
-    KeepAlive.Pin pin = new KeepAlive.Pin(version.inode(), version.version(), askedNs);
-    services.keepAlive().pin(pin);
-    pins.add(pin);
-  }
-
   private ExtentPage fetch(long offset, int limit) throws AshlarException {
     try {
-      ExtentPage page =
-          attr.type() == FileType.PACK
-              ? ChunkLayouts.fetch(services.masters(), attr.inode(), offset, limit)
-              : ExtentPage.pinned(services.masters(), attr.inode(), attr.version(), offset, limit);
+      ExtentPage page = pages.fetch(offset, limit);
       if (page.version() == attr.version()) {
         return page;
       }
@@ -240,7 +224,7 @@ public final class StripedReader implements AutoCloseable {
     try {
       if (!closed) {
         closed = true;
-        pins.forEach(services.keepAlive()::unpin);
+        services.keepAlive().unpin(pin);
         dropStream();
       }
     } finally {

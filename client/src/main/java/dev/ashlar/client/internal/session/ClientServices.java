@@ -19,6 +19,7 @@ public record ClientServices(
     ClientSettings config,
     World world,
     MasterClient masters,
+    CommitSender commits,
     Transport blocks,
     ClusterLevel level,
     BufferPool pool,

@@ -1,21 +1,18 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,9 +24,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class KeepAlive implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(KeepAlive.class);
-
-  /** One reader's hold on a version of a file, requested at {@code sinceNs}. */
-  public record Pin(long inode, long version, long sinceNs) {}
 
   private final World world;
   private final MasterClient masters;
@@ -121,7 +115,7 @@ public final class KeepAlive implements AutoCloseable {
         thread = null;
         return false;
       }
-      epochs = toArray(leases);
+      epochs = leases.stream().mapToLong(Long::longValue).toArray();
       held = List.copyOf(pins.keySet());
     }
     try {
@@ -136,40 +130,13 @@ public final class KeepAlive implements AutoCloseable {
 
   private void renew(long[] epochs, List<Pin> held) throws AshlarException {
     long sentNs = world.nanoTime();
-    MasterReply.Alive alive = send(epochs, held);
+    MasterReply.Alive alive =
+        masters.query(
+            new ExtentRequest.Renew(masters.clientId(), epochs, held), MasterReply.Alive.class);
     synchronized (this) {
       Arrays.stream(alive.lost()).filter(leases::contains).forEach(lost::add);
       Arrays.stream(epochs).filter(leases::contains).forEach(epoch -> renewedNs.put(epoch, sentNs));
     }
-  }
-
-  private MasterReply.Alive send(long[] epochs, List<Pin> held) throws AshlarException {
-    List<ExtentRequest.Pin> versions =
-        held.stream()
-            .map(pin -> new ExtentRequest.Pin(pin.inode(), pin.version()))
-            .distinct()
-            .toList();
-    try {
-      return masters.query(
-          new ExtentRequest.Renew(masters.clientId(), epochs, versions), MasterReply.Alive.class);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-    }
-    // Masters that predate extents pin a file by the age of its oldest reader.
-    long now = world.nanoTime();
-    Map<Long, Long> agesMs = new TreeMap<>();
-    held.forEach(pin ->
-        agesMs.merge(pin.inode(), TimeUnit.NANOSECONDS.toMillis(now - pin.sinceNs()), Math::max));
-    return masters.query(
-        new MasterRequest.KeepAlive(
-            masters.clientId(), epochs, toArray(agesMs.keySet()), toArray(agesMs.values())),
-        MasterReply.Alive.class);
-  }
-
-  private static long[] toArray(Collection<Long> values) {
-    return values.stream().mapToLong(Long::longValue).toArray();
   }
 
   @Override

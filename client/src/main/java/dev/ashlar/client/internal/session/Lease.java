@@ -3,7 +3,11 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,21 +29,26 @@ public final class Lease implements AutoCloseable {
     services.keepAlive().holdLease(epoch);
   }
 
-  /** Creates an empty file without a name, which vanishes with its lease. */
-  public static Lease ofNewFile(ClientServices services, long parent, int mode, String policy)
-      throws AshlarException {
-    Command stage =
-        new Command.Stage(
-            parent, mode, services.config().uid(), services.config().gid(), policy, 0, new long[0]);
-    return new Lease(services, services.masters().submit(stage, MasterReply.Opened.class));
-  }
-
   public long inode() {
     return inode;
   }
 
   public long epoch() {
     return epoch;
+  }
+
+  /** This file as the target of a commit. */
+  public CommitFiles.Leased target(long baseVersion, boolean release) {
+    return new CommitFiles.Leased(inode, epoch, baseVersion, release);
+  }
+
+  /** The commit of this file, with chunks that were staged under this lease. */
+  public CommitFiles commit(
+      int parts,
+      List<CommittedChunk> chunks,
+      CommitFiles.File file,
+      ExtentCommand.Allocation next) {
+    return new CommitFiles(inode, epoch, parts, chunks, List.of(file), next);
   }
 
   public boolean isLost() {

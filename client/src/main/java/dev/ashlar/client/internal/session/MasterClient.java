@@ -42,11 +42,20 @@ public final class MasterClient implements AutoCloseable {
   private final Duration deadline;
   private final Duration tryTimeout;
   private final String host;
+  private final Fallback fallback;
   private final AtomicReference<@Nullable CompletableFuture<Session>> opening =
       new AtomicReference<>();
   private volatile @Nullable Session session;
   private volatile long clientId;
   private volatile boolean closed;
+
+  /** Answers a query that the masters are too old to know, by asking them in older terms. */
+  public interface Fallback {
+    Fallback NONE = (_, _) -> Optional.empty();
+
+    /** Returns empty if there are no such terms. */
+    Optional<MasterReply> answer(MasterClient masters, MasterRequest query) throws AshlarException;
+  }
 
   /** A session that is open at the masters. */
   private record Session(long client, SeqWindow window) {}
@@ -60,7 +69,9 @@ public final class MasterClient implements AutoCloseable {
       LeaderFinder finder,
       Duration deadline,
       Duration tryTimeout,
-      String host) {
+      String host,
+      Fallback fallback) {
+    this.fallback = fallback;
     this.world = world;
     this.clientId = newId(world);
     this.transport = transport;
@@ -93,7 +104,14 @@ public final class MasterClient implements AutoCloseable {
   /** Sends a query to the leader. {@code expected} is the type of the reply. */
   public <T extends MasterReply> T query(MasterRequest request, Class<T> expected)
       throws AshlarException {
-    return expect(new Attempts(deadline).run(request), expected, request);
+    try {
+      return expect(new Attempts(deadline).run(request), expected, request);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        throw e;
+      }
+      return expect(fallback.answer(this, request).orElseThrow(() -> e), expected, request);
+    }
   }
 
   /**

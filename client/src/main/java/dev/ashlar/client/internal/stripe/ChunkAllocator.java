@@ -71,7 +71,7 @@ public final class ChunkAllocator implements AutoCloseable {
   /**
    * The policy to write with: the wanted one, unless the leader has just offered a narrower one.
    */
-  synchronized Policy effective(Policy wanted) {
+  public synchronized Policy effective(Policy wanted) {
     boolean current =
         narrowed != null && services.world().nanoTime() - narrowed.sinceNs < NARROW_LIFETIME_NS;
     return current && narrowed != null && narrowed.wanted.equals(wanted) ? narrowed.used : wanted;
@@ -82,11 +82,6 @@ public final class ChunkAllocator implements AutoCloseable {
     Optional<Policy> offered = mayNarrow ? NarrowPolicy.offeredBy(refusal) : Optional.empty();
     offered.ifPresent(used -> narrowed = new Narrowed(wanted, used, services.world().nanoTime()));
     return offered;
-  }
-
-  /** Leaves the lower slots to chunks that another writer has staged under the same lease. */
-  public synchronized void startAtSlot(int slot) {
-    nextSlot = slot;
   }
 
   /** A new chunk, whose index is its slot. The caller expects to need {@code expected} in all. */
@@ -138,6 +133,11 @@ public final class ChunkAllocator implements AutoCloseable {
     return count > 0
         ? request(effective(policy), count, new long[0])
         : ExtentCommand.Allocation.NONE;
+  }
+
+  /** Takes over the chunks that were staged together with the file, in the first slots. */
+  synchronized void addInitial(Policy policy, List<ChunkPlace> places) {
+    addSpares(request(policy, places.size(), new long[0]), places);
   }
 
   /** Uses new slots each time, so that a delayed request cannot replace a chunk that is in use. */

@@ -1,7 +1,9 @@
 package dev.ashlar.client.internal.stripe;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkPlace;
+import java.nio.ByteBuffer;
 
 /** Supplies the chunks that a {@link ContentWriter} fills, by their position in its byte stream. */
 public interface ChunkPlaces {
@@ -10,6 +12,11 @@ public interface ChunkPlaces {
   /** A replacement for a chunk whose servers failed. */
   ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException;
 
-  /** Waits for allocations that were requested ahead. */
-  default void awaitPrefetch() {}
+  /**
+   * Fills {@code target} with committed bytes of the stream. Called only when a chunk that was
+   * {@linkplain ContentWriter#extend extended} has to move.
+   */
+  default void readCommitted(long offset, ByteBuffer target) throws AshlarException {
+    throw new AshlarException(ErrorCode.INTERNAL, "A new chunk has no bytes to read again");
+  }
 }

@@ -56,7 +56,7 @@ final class ChunkSender implements AutoCloseable {
   private final ClientServices services;
   private final Policy policy;
   private final ChunkPlaces places;
-  private final CommittedContent committed;
+
   private final StripeCoder coder;
   private final Mailbox<BlockStream.Send> mailbox;
   private final List<ChunkWrite> inFlight = new ArrayList<>();
@@ -67,18 +67,13 @@ final class ChunkSender implements AutoCloseable {
   private @Nullable ChunkWrite lastSealed;
   private boolean restarting;
 
-  ChunkSender(
-      String name,
-      ClientServices services,
-      Policy policy,
-      ChunkPlaces places,
-      CommittedContent committed) {
+  ChunkSender(String name, ClientServices services, Policy policy, ChunkPlaces places) {
     this.name = name;
     this.services = services;
     this.mailbox = new Mailbox<>(services.world());
     this.policy = policy;
     this.places = places;
-    this.committed = committed;
+
     this.coder = new StripeCoder(policy, services.codes().of(policy));
   }
 
@@ -511,7 +506,7 @@ final class ChunkSender implements AutoCloseable {
     long start = chunk.index() * policy.chunkBytes();
     ByteBuffer buffer = ByteBuffer.allocate(kept == 0 ? 0 : policy.stripeBytes());
     for (long at = 0; at < kept; at += policy.stripeBytes()) {
-      committed.read(start + at, buffer.clear());
+      places.readCommitted(start + at, buffer.clear());
       buffer.flip();
       StripeBatch batch =
           new StripeBatch(

@@ -13,13 +13,18 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommittedChunk;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 
-/** Writes a byte stream of known length into newly staged chunks and makes them durable. */
+/** Supplies newly staged chunks for a byte stream, and maps the stream to their slots. */
 public final class ChunkUpload implements ChunkPlaces {
   private static final int MAX_ATTEMPTS = 3;
+
+  /** One command allocates chunks for at most this many bytes, because spares expire. */
+  private static final long MAX_ALLOCATION_BYTES = 256 << 20;
 
   /** Produces the stream; called again if the upload starts over. */
   @FunctionalInterface
@@ -42,13 +47,18 @@ public final class ChunkUpload implements ChunkPlaces {
 
   private final ChunkAllocator allocator;
   private final Policy policy;
-  private final int chunkCount;
-  private final List<ChunkPlace> places = new ArrayList<>();
+  private final long expectedChunks;
 
-  private ChunkUpload(ChunkAllocator allocator, Policy policy, long length) {
+  /** The chunks that are not yet part of a {@link #result}, by their position in the stream. */
+  private final Map<Integer, ChunkPlace> places = new TreeMap<>();
+
+  /**
+   * @param expectedBytes the length of the stream, or -1 if it is unknown
+   */
+  public ChunkUpload(ChunkAllocator allocator, Policy policy, long expectedBytes) {
     this.allocator = allocator;
     this.policy = policy;
-    this.chunkCount = Math.toIntExact(Math.ceilDiv(length, policy.chunkBytes()));
+    this.expectedChunks = Math.ceilDiv(expectedBytes, policy.chunkBytes());
   }
 
   /**
@@ -66,14 +76,13 @@ public final class ChunkUpload implements ChunkPlaces {
     Policy code = allocator.effective(policy);
     for (int attempt = 1; ; ) {
       ChunkUpload upload = new ChunkUpload(allocator, code, length);
-      try (ContentWriter writer =
-          new ContentWriter(name, services, code, upload, 0, false, CommittedContent.NOTHING)) {
+      try (ContentWriter writer = new ContentWriter(name, services, code, upload)) {
         writer.expect(length);
         source.writeTo(writer);
         writer.seal();
-        return upload.result(writer.takeSealed().chunks());
+        return upload.result(writer.takeSealed());
       } catch (AshlarException e) {
-        upload.places.forEach(place -> allocator.discard(place.index()));
+        upload.places.values().forEach(place -> allocator.discard(place.index()));
         Optional<Policy> narrower = allocator.narrow(policy, e);
         if (narrower.isPresent()) {
           code = narrower.get(); // each offer has fewer blocks, so this ends
@@ -86,19 +95,23 @@ public final class ChunkUpload implements ChunkPlaces {
 
   @Override
   public ChunkPlace take(int index) throws AshlarException {
-    places.add(allocator.take(policy, chunkCount - index));
-    return forWriter(index);
+    // Past the expected end, the allocations grow with the stream.
+    long wanted = index < expectedChunks ? expectedChunks - index : index;
+    int count = (int) Math.min(wanted, MAX_ALLOCATION_BYTES / policy.chunkBytes());
+    return assign(index, allocator.take(policy, count));
   }
 
   @Override
   public ChunkPlace reallocate(int index, long[] avoidGroups) throws AshlarException {
-    ChunkPlace failed = places.set(index, allocator.allocate(policy, 1, avoidGroups));
-    allocator.discard(failed.index());
-    return forWriter(index);
+    return assign(index, allocator.allocate(policy, 1, avoidGroups));
   }
 
-  private ChunkPlace forWriter(int index) {
-    ChunkPlace place = places.get(index);
+  /** Returns the chunk with its position in the stream as its index, instead of its slot. */
+  private ChunkPlace assign(int index, ChunkPlace place) {
+    ChunkPlace failed = places.put(index, place);
+    if (failed != null) {
+      allocator.discard(failed.index());
+    }
     return new ChunkPlace(
         index,
         place.chunk(),
@@ -113,11 +126,12 @@ public final class ChunkUpload implements ChunkPlaces {
         place.token());
   }
 
-  private Result result(List<CommittedChunk> sealed) {
+  /** Translates chunks that the writer has sealed. */
+  public Result result(List<CommittedChunk> sealed) {
     List<CommittedChunk> chunks = new ArrayList<>();
     RangeMap<Extent> extents = new RangeMap<>();
     for (CommittedChunk chunk : sealed) {
-      ChunkPlace place = places.get(chunk.index());
+      ChunkPlace place = Objects.requireNonNull(places.remove(chunk.index()));
       chunks.add(
           new CommittedChunk(
               place.index(),

@@ -17,13 +17,15 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.ScatteringByteChannel;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Turns a byte stream into sealed chunks. It cuts the stream into stripes and encodes them, while
  * earlier stripes are sent to the chunk servers and earlier chunks are sealed. It commits nothing.
+ *
+ * <p>After a call has failed, bytes may be missing, and only {@link #handOver} and {@link #close}
+ * may be called. The exception is an IOException of a source channel.
  *
  * <p>Not thread-safe. The calling thread does all the work; network threads only queue replies.
  */
@@ -34,8 +36,7 @@ public final class ContentWriter implements AutoCloseable {
   private final String name;
   private final Policy policy;
   private final ChunkPlaces places;
-  private final CommittedContent committed;
-  private final boolean resumable;
+
   private final StripeCoder coder;
   private final ChunkSender sender;
   private final int largestBatch;
@@ -43,32 +44,13 @@ public final class ContentWriter implements AutoCloseable {
   private int nextStripes = 1;
   private @Nullable ChunkWrite chunk;
   private @Nullable StripeBatch batch;
-  private @Nullable Tail tail;
-
-  /**
-   * The error that interrupted a call. The data may be incomplete, so nothing more is published.
-   */
-  private @Nullable Throwable broken;
-
-  /** The end of the last sealed partial chunk, which saves the next append from reading it. */
-  private record Tail(int index, byte[] partialStripe, int[][] crcs) {}
 
   /**
    * Creates a writer that has sent nothing.
    *
    * @param name the file's name, for messages
-   * @param size the current size of the file, where writing starts
-   * @param resumable whether writing may continue after {@link #seal}
-   * @param committed reads the file's existing content
    */
-  public ContentWriter(
-      String name,
-      ClientServices services,
-      Policy policy,
-      ChunkPlaces places,
-      long size,
-      boolean resumable,
-      CommittedContent committed)
+  public ContentWriter(String name, ClientServices services, Policy policy, ChunkPlaces places)
       throws AshlarException {
     long memory = services.config().memoryBytes();
     long stripe = (long) policy.width() * policy.cellBytes();
@@ -87,11 +69,9 @@ public final class ContentWriter implements AutoCloseable {
     this.name = name;
     this.policy = policy;
     this.places = places;
-    this.committed = committed;
-    this.size = size;
-    this.resumable = resumable;
+
     this.coder = new StripeCoder(policy, services.codes().of(policy));
-    this.sender = new ChunkSender(name, services, policy, places, committed);
+    this.sender = new ChunkSender(name, services, policy, places);
     this.largestBatch = Math.max(1, pieceBytes(memory / policy.width()) / policy.cellBytes());
     services.pool().spare(relocationBytes());
   }
@@ -124,7 +104,7 @@ public final class ContentWriter implements AutoCloseable {
     nextStripes = Math.clamp(Math.ceilDiv(bytes, policy.stripeBytes()), 1, largestBatch);
   }
 
-  /** The size of the file, including unpublished bytes. */
+  /** The position in the stream. */
   public long size() {
     return size;
   }
@@ -134,30 +114,23 @@ public final class ContentWriter implements AutoCloseable {
     return sender.sealedChunks();
   }
 
-  /** Chunks to commit together, and the resulting file size. */
-  public record Publishable(List<CommittedChunk> chunks, long size) {}
-
   /**
    * Removes and returns the chunks that can be committed now: all of them right after {@link
    * #seal}, otherwise a prefix.
    */
-  public Publishable takeSealed() {
-    List<CommittedChunk> chunks = sender.takeSealed();
-    if (chunk == null && sender.inFlight() == 0) {
-      return new Publishable(chunks, size);
-    }
-    return new Publishable(
-        chunks, chunks.isEmpty() ? 0 : (chunks.getLast().index() + 1) * policy.chunkBytes());
+  public List<CommittedChunk> takeSealed() {
+    return sender.takeSealed();
   }
 
   /** Writes all remaining bytes. */
   public void write(ByteBuffer source) throws AshlarException {
-    checkUsable();
-    try {
-      take(source);
-    } catch (Throwable e) { // including OutOfMemoryError, which may have lost the last stripe
-      broken = e;
-      throw e;
+    while (source.hasRemaining()) {
+      for (ByteBuffer space : space(source.remaining())) {
+        int count = space.remaining();
+        space.put(source.slice(source.position(), count));
+        source.position(source.position() + count);
+        filled(count);
+      }
     }
   }
 
@@ -172,62 +145,22 @@ public final class ContentWriter implements AutoCloseable {
     }
   }
 
-  private void take(ByteBuffer source) throws AshlarException {
-    while (source.hasRemaining()) {
-      for (ByteBuffer space : space(source.remaining())) {
-        int count = space.remaining();
-        space.put(source.slice(source.position(), count));
-        source.position(source.position() + count);
-        filled(count);
-      }
-    }
-  }
-
   /** Copies from a channel until it ends, at most {@code limit} bytes, and returns their number. */
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
-    checkUsable();
-    try {
-      long total = 0;
-      while (total < limit) {
-        ByteBuffer[] space = space((int) Math.min(limit - total, Integer.MAX_VALUE));
-        long count =
-            source instanceof ScatteringByteChannel scattering
-                ? scattering.read(space)
-                : source.read(space[0]);
-        if (count < 0) {
-          break;
-        }
-        filled((int) count);
-        total += count;
+    long total = 0;
+    while (total < limit) {
+      ByteBuffer[] space = space((int) Math.min(limit - total, Integer.MAX_VALUE));
+      long count =
+          source instanceof ScatteringByteChannel scattering
+              ? scattering.read(space)
+              : source.read(space[0]);
+      if (count < 0) {
+        break;
       }
-      return total;
-    } catch (AshlarException
-        | RuntimeException
-        | Error e) { // a failure of the source leaves this writer usable
-      broken = e;
-      throw e;
+      filled((int) count);
+      total += count;
     }
-  }
-
-  /** Makes all later calls fail, because chunks from this writer could not be committed. */
-  public void markFailed(Throwable why) {
-    if (broken == null) {
-      broken = why;
-    }
-  }
-
-  /** The exception that ended a call half-way, if any. Later calls throw new ones. */
-  public @Nullable Throwable failure() {
-    return broken;
-  }
-
-  private void checkUsable() throws AshlarException {
-    if (broken != null) {
-      throw new AshlarException(
-          broken instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL,
-          "Writing " + name + " failed before: " + broken.getMessage(),
-          broken);
-    }
+    return total;
   }
 
   /**
@@ -279,115 +212,65 @@ public final class ContentWriter implements AutoCloseable {
     return sender.allocateBatch(target.length() / policy.k(), stripes, left);
   }
 
-  /**
-   * Starts the chunk that holds byte {@code size}, and rewrites the file's last partial stripe into
-   * it.
-   */
   private void startChunk() throws AshlarException {
     while (sender.inFlight() >= MAX_CHUNKS_IN_FLIGHT) {
       sender.awaitReplies();
     }
-    int index = Math.toIntExact(size / policy.chunkBytes());
-    ChunkPlace place = places.take(index);
-    long start = index * policy.chunkBytes();
-    long inChunk = size - start;
-    Tail known = tail != null && tail.index == index ? tail : null;
-    tail = null;
-    long keepStripes =
-        place.base() == 0 ? 0 : Math.min(inChunk, place.validLength()) / policy.stripeBytes();
-    ChunkWrite fresh =
-        new ChunkWrite(
-            policy, place, keepStripes, known == null ? null : crop(known.crcs, keepStripes));
-    sender.begin(fresh);
-    chunk = fresh;
-    size = start + fresh.length();
-    long missing = inChunk - fresh.length();
-    if (known != null && known.partialStripe.length == missing) {
-      take(ByteBuffer.wrap(known.partialStripe));
-    } else {
-      copyCommitted(size, missing);
-    }
+    extend(places.take(Math.toIntExact(size / policy.chunkBytes())), 0, null);
   }
 
-  private int @Nullable [][] crop(int[][] crcs, long keepStripes) {
-    int slices = BlockLayout.slices(keepStripes * policy.cellBytes());
-    int[][] cropped = new int[crcs.length][];
-    for (int i = 0; i < crcs.length; i++) {
-      if (crcs[i].length < slices) {
-        return null;
-      }
-      cropped[i] = Arrays.copyOf(crcs[i], slices);
-    }
-    return cropped;
+  /**
+   * Continues the stream in a chunk whose first stripes are shared with its committed version.
+   *
+   * @param keptCrcs per block, the checksums of the shared slices; null if they are unknown
+   */
+  public void extend(ChunkPlace place, long keptStripes, int @Nullable [][] keptCrcs)
+      throws AshlarException {
+    ChunkWrite started = new ChunkWrite(policy, place, keptStripes, keptCrcs);
+    sender.begin(started);
+    chunk = started;
+    size = place.index() * policy.chunkBytes() + started.length();
   }
 
-  private void copyCommitted(long from, long length) throws AshlarException {
-    if (length == 0) {
-      return;
-    }
-    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(length, policy.stripeBytes()));
-    for (long done = 0; done < length; done += buffer.limit()) {
-      buffer.clear().limit((int) Math.min(buffer.capacity(), length - done));
-      committed.read(from + done, buffer);
-      take(buffer.flip());
-    }
-  }
-
-  /** Waits for allocations that were requested ahead, so that none takes effect later. */
-  public void awaitPrefetch() {
-    places.awaitPrefetch();
+  /** Per block, the slice checksums of the chunk that was sealed last; null if there is none. */
+  public int @Nullable [][] lastCrcs() {
+    ChunkWrite last = sender.lastSealed();
+    return last == null ? null : last.crcs();
   }
 
   /** Sends and seals all bytes so far. On return they are durable, but not committed. */
   public void seal() throws AshlarException {
-    checkUsable();
-    try {
-      byte[] partialStripe = finishChunk();
-      while (sender.inFlight() > 0) {
-        sender.awaitReplies();
-      }
-      ChunkWrite last = sender.lastSealed();
-      if (resumable && last != null && size < (last.index() + 1) * policy.chunkBytes()) {
-        tail = new Tail(last.index(), partialStripe, last.crcs());
-      }
-    } catch (Throwable e) {
-      broken = e;
-      throw e;
+    finishChunk();
+    while (sender.inFlight() > 0) {
+      sender.awaitReplies();
     }
   }
 
-  /**
-   * Sends the rest of the current chunk. Returns its last stripe if that is partial and writing may
-   * resume.
-   */
-  private byte[] finishChunk() throws AshlarException {
+  /** Sends the rest of the current chunk. */
+  private void finishChunk() {
     ChunkWrite current = chunk;
     StripeBatch filling = batch;
-    nextStripes = 1;
     if (current == null) {
-      return new byte[0];
+      return;
     }
-    if (filling == null || filling.bytes() == 0) {
-      batch = null;
-      chunk = null;
-      if (filling != null) {
-        filling.free();
+    if (filling != null && filling.bytes() > 0) {
+      if (filling.hasPartialStripe()) {
+        coder.code(filling, filling.lastStripe());
       }
-      if (current.length() == 0) {
-        sender.drop(current);
-      } else {
-        current.finish();
-        sender.push(current);
-      }
-      return new byte[0];
+      add(current, filling, true);
+      return;
     }
-    if (filling.hasPartialStripe()) {
-      coder.code(filling, filling.lastStripe());
-    }
-    byte[] partialStripe = resumable ? filling.partialStripe() : new byte[0];
-    add(current, filling, true);
+    batch = null;
     chunk = null;
-    return partialStripe;
+    if (filling != null) {
+      filling.free();
+    }
+    if (current.length() == 0) {
+      sender.drop(current);
+    } else {
+      current.finish();
+      sender.push(current);
+    }
   }
 
   /** Receives bytes at an offset of the file. */
@@ -395,22 +278,16 @@ public final class ContentWriter implements AutoCloseable {
     void write(long offset, ByteBuffer bytes) throws AshlarException;
   }
 
-  /**
-   * Prepares another writer, given the chunks that can be committed and the size of all bytes
-   * taken.
-   */
+  /** Prepares another writer, given the chunks that can be committed. */
   public interface Successor {
-    Sink takeOver(Publishable sealed) throws AshlarException;
+    Sink takeOver(List<CommittedChunk> sealed) throws AshlarException;
   }
 
-  /**
-   * After a failed call, passes every byte taken so far on to another writer. Only for a writer
-   * that started at offset 0.
-   */
+  /** After a failed call, passes every byte taken so far on to another writer. */
   public void handOver(ClientServices services, AshlarException failure, Successor successor)
       throws AshlarException {
     List<ChunkWrite> unsent = sender.abandon(failure);
-    Sink sink = successor.takeOver(new Publishable(sender.takeSealed(), size));
+    Sink sink = successor.takeOver(sender.takeSealed());
     List<ChunkWrite> onServers = new ArrayList<>();
     for (ChunkWrite rest : unsent) { // memory first, because the successor needs it
       if (rest.batches().stream().allMatch(StripeBatch::inMemory)) {

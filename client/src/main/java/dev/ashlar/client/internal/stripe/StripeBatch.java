@@ -140,23 +140,6 @@ final class StripeBatch implements BufferPool.Evictable {
     return bytes % policy.stripeBytes() != 0 && remaining() > 0;
   }
 
-  /** Bytes of the last stripe, if it is partial. */
-  byte[] partialStripe() {
-    int stripe = bytes / policy.stripeBytes();
-    int rest = bytes % policy.stripeBytes();
-    byte[] copy = new byte[rest];
-    int cell = policy.cellBytes();
-    for (int j = 0; j * cell < rest; j++) {
-      PooledBuffer piece = pieces[j];
-      if (piece == null) {
-        throw new IllegalStateException("Cell " + j + " has bytes but no memory");
-      }
-      int length = Math.min(cell, rest - j * cell);
-      piece.view(stripe * cell, length).get(copy, j * cell, length);
-    }
-    return copy;
-  }
-
   /** The bytes of the file, in order. The views are valid until the batch is freed. */
   List<ByteBuffer> data() {
     int cell = policy.cellBytes();

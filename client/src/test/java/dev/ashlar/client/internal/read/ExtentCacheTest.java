@@ -39,8 +39,7 @@ class ExtentCacheTest {
         1,
         LongStream.range(offset, offset + limit)
             .mapToObj(at -> new Extent(at, at + 1, CHUNK, 0))
-            .toList(),
-        null);
+            .toList());
   }
 
   @Test

@@ -5,11 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.FakeCluster;
 import dev.ashlar.client.StillWorld;
+import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -32,6 +36,7 @@ class KeepAliveTest {
   /** Masters that lose no lease; for the first question there is no memory. */
   private static final class Masters implements Transport {
     final AtomicInteger asked = new AtomicInteger();
+    final AtomicInteger versions = new AtomicInteger();
     volatile MasterRequest.@Nullable KeepAlive renewed;
 
     @Override
@@ -40,7 +45,14 @@ class KeepAliveTest {
       if (asked.incrementAndGet() == 1) {
         throw new OutOfMemoryError("simulated");
       }
-      if (message instanceof ExtentRequest.Renew) {
+      if (message instanceof MasterRequest.GetLayout) {
+        Attr attr =
+            new Attr(
+                5, FileType.FILE, 0, 0, 0, 1, 0, versions.incrementAndGet(), 0, 0, 0, "rs-2-1");
+        return CompletableFuture.completedFuture(
+            new RpcReply(new MasterReply.Layout(attr, List.of(), null), Unpooled.EMPTY_BUFFER));
+      }
+      if (message instanceof ExtentRequest) {
         return CompletableFuture.failedFuture(
             new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "an older master"));
       }
@@ -54,14 +66,19 @@ class KeepAliveTest {
   }
 
   private static MasterClient client(Masters masters) {
+    return client(masters, RealWorld.INSTANCE);
+  }
+
+  private static MasterClient client(Masters masters, World world) {
     Duration deadline = Duration.ofSeconds(10);
     return new MasterClient(
-        RealWorld.INSTANCE,
+        world,
         masters,
         new LeaderFinder(List.of("master:1")),
         deadline,
         deadline,
-        "test");
+        "test",
+        Compatibility.queries());
   }
 
   /** Who was refused a lease or a pin never gives it back. */
@@ -82,7 +99,7 @@ class KeepAliveTest {
     try (MasterClient client = client(masters);
         KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
       assertThrows(OutOfMemoryError.class, () -> keepAlive.holdLease(1));
-      assertThrows(OutOfMemoryError.class, () -> keepAlive.pin(new KeepAlive.Pin(2, 1, 0)));
+      assertThrows(OutOfMemoryError.class, () -> keepAlive.pin(new ExtentRequest.Pin(2, 1)));
       keepAlive.holdLease(3);
       FakeCluster.await("a renewal", () -> masters.renewed != null);
       MasterRequest.KeepAlive renewed = Objects.requireNonNull(masters.renewed);
@@ -93,7 +110,7 @@ class KeepAliveTest {
 
   /** The masters keep what a file lost since, and no more. */
   @Test
-  void aPinIsAsOldAsItsOldestReaderThatIsOpen() {
+  void aPinIsAsOldAsItsOldestReaderThatIsOpen() throws Exception {
     AtomicLong clock = new AtomicLong(1);
     World world =
         new StillWorld() {
@@ -104,17 +121,23 @@ class KeepAliveTest {
         };
     Masters masters = new Masters();
     masters.asked.incrementAndGet();
-    try (MasterClient client = client(masters);
+    try (MasterClient client = client(masters, world);
         KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
-      KeepAlive.Pin first = new KeepAlive.Pin(5, 1, clock.get());
+      ExtentRequest.Pin first = open(client);
       keepAlive.pin(first);
       clock.addAndGet(TimeUnit.SECONDS.toNanos(7));
-      keepAlive.pin(new KeepAlive.Pin(5, 2, clock.get()));
+      keepAlive.pin(open(client));
       clock.addAndGet(TimeUnit.SECONDS.toNanos(2));
       FakeCluster.await("the age of the first", () -> isAge(masters, 9_000));
       keepAlive.unpin(first);
       FakeCluster.await("the age of the second", () -> isAge(masters, 2_000));
     }
+  }
+
+  private static ExtentRequest.Pin open(MasterClient client) throws AshlarException {
+    MasterRequest request =
+        new ExtentRequest.GetExtents(5, -1, 0, Long.MAX_VALUE, 1, client.clientId());
+    return new ExtentRequest.Pin(5, client.query(request, ExtentReply.Extents.class).version());
   }
 
   private static boolean isAge(Masters masters, long ageMs) {

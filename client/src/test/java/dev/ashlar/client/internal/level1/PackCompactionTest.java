@@ -1,7 +1,8 @@
-package dev.ashlar.client.internal.compact;
+package dev.ashlar.client.internal.level1;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.client.internal.compact.ChunkPlan;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.FileType;
@@ -11,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class ChunkPlanTest {
+class PackCompactionTest {
   private static final long OLD = 10;
   private static final long YOUNG = 1_000;
   private static final long BEFORE = 100;
@@ -27,7 +28,7 @@ class ChunkPlanTest {
 
   private static List<List<Long>> plan(Pack... packs) {
     var batches =
-        new ChunkPlan().next(LevelOnePacks.candidates(new Packs(List.of(packs), false), BEFORE));
+        new ChunkPlan().next(PackCompaction.candidates(new Packs(List.of(packs), false), BEFORE));
     return batches.stream()
         .map(batch -> batch.stream().map(ExtentReply.ChunkCandidate::chunk).toList())
         .toList();

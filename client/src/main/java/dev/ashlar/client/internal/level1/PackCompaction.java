@@ -1,20 +1,21 @@
-package dev.ashlar.client.internal.compact;
+package dev.ashlar.client.internal.level1;
 
-import dev.ashlar.client.internal.file.PutOptions;
-import dev.ashlar.client.internal.file.StagedContent;
+import dev.ashlar.client.internal.compact.ChunkPlan;
+import dev.ashlar.client.internal.compact.Compaction;
+import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.client.internal.stripe.ContentWriter;
+import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import dev.ashlar.protocol.message.MasterReply.Pack;
 import dev.ashlar.protocol.message.MasterReply.PackFile;
 import dev.ashlar.protocol.message.MasterReply.PackFiles;
-import dev.ashlar.protocol.message.MasterReply.Packed;
 import dev.ashlar.protocol.message.MasterReply.Packs;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.nio.ByteBuffer;
@@ -25,15 +26,10 @@ import java.util.List;
 /**
  * Lists and moves packs at feature level 1, where they are inodes and relocation does not exist.
  */
-final class LevelOnePacks {
-  private final ClientServices services;
-
-  LevelOnePacks(ClientServices services) {
-    this.services = services;
-  }
-
+record PackCompaction(ClientServices services, Duration minAge) implements Compaction.Chunks {
   /** One page of packs, leaving out dense ones that are younger than {@code minAge}. */
-  ChunkCandidates list(long after, int limit, Duration minAge) throws AshlarException {
+  @Override
+  public ChunkCandidates list(long after, int limit) throws AshlarException {
     return candidates(
         services.masters().query(new MasterRequest.ListPacks(after, limit), Packs.class),
         services.world().wallNs() - minAge.toNanos());
@@ -54,25 +50,26 @@ final class LevelOnePacks {
     return new ChunkCandidates(chunks, page.more() ? page.packs().getLast().attr().inode() : 0);
   }
 
-  void copy(List<ChunkCandidate> batch) throws AshlarException {
-    ChunkCandidate first = batch.getFirst();
-    PutOptions options = PutOptions.forPack(first.policy());
+  @Override
+  public void evacuate(List<ChunkCandidate> batch) throws AshlarException {
+    List<ByteBuffer> contents = new ArrayList<>();
     List<Command.PackedMove> moves = new ArrayList<>();
     AshlarException unreadable = null;
-    try (StagedContent target =
-        StagedContent.start(services, "a pack of " + batch.size() + " packs", Attr.ROOT, options)) {
-      long room = target.policy().chunkBytes();
-      for (ChunkCandidate p : batch) {
-        if (p.liveBytes() <= room - target.writer().size()) {
-          try {
-            copy(p.chunk(), target, moves);
-          } catch (AshlarException e) {
-            unreadable = e; // the files that were not copied stay where they are
+    try (StagingFile target =
+        StagingFile.create(services, Attr.ROOT, 0, batch.getFirst().policy(), false)) {
+      long capacity = target.policy().chunkBytes();
+      for (ChunkCandidate pack : batch) {
+        try {
+          if (pack.liveBytes() <= capacity - end(moves)) {
+            read(pack.chunk(), contents, moves);
           }
+        } catch (AshlarException e) {
+          unreadable = e; // the files that were not read stay where they are
         }
       }
       if (!moves.isEmpty()) {
-        publish(target, moves);
+        List<CommittedChunk> chunks = OldPackWriter.upload(services, target, contents);
+        var _ = OldPackWriter.submit(services, target.lease(), chunks, List.of(), moves);
       }
     }
     if (unreadable != null) {
@@ -80,29 +77,21 @@ final class LevelOnePacks {
     }
   }
 
-  private void publish(StagedContent target, List<Command.PackedMove> moves)
-      throws AshlarException {
-    ContentWriter.Publishable sealed = target.seal();
-    var _ =
-        services
-            .masters()
-            .submit(
-                new Command.CommitPack(
-                    target.inode(),
-                    target.epoch(),
-                    sealed.chunks(),
-                    List.of(),
-                    moves,
-                    false,
-                    new long[0]),
-                Packed.class);
-    target.published();
+  private static long end(List<Command.PackedMove> moves) {
+    return moves.isEmpty() ? 0 : moves.getLast().offset() + moves.getLast().length();
   }
 
-  /** Copies the files of one pack, except those that are deleted meanwhile. */
-  private void copy(long pack, StagedContent target, List<Command.PackedMove> moves)
+  /** Reads the files of one pack, except those that are deleted meanwhile. */
+  private void read(long pack, List<ByteBuffer> contents, List<Command.PackedMove> moves)
       throws AshlarException {
-    try (StripedReader reader = StripedReader.openPack(services, pack)) {
+    StripedReader.Pages pages =
+        (_, _) ->
+            ExtentPage.of(
+                FixedChunkReads.extents(
+                    FixedChunkReads.layout(services.masters(), pack, 0, 1), 0, 1),
+                0);
+    try (StripedReader reader =
+        new StripedReader(services, "pack " + pack, pages.fetch(0, 1), pages)) {
       List<PackFile> files =
           services.masters().query(new MasterRequest.GetPack(pack), PackFiles.class).files();
       for (PackFile file : files) {
@@ -111,9 +100,9 @@ final class LevelOnePacks {
           throw new AshlarException(
               ErrorCode.INTERNAL, "File " + file.inode() + " is outside its pack " + pack);
         }
-        long at = target.writer().size();
-        target.writer().write(bytes.flip());
-        moves.add(new Command.PackedMove(file.inode(), pack, file.offset(), file.length(), at));
+        contents.add(bytes.flip());
+        moves.add(
+            new Command.PackedMove(file.inode(), pack, file.offset(), file.length(), end(moves)));
       }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {

@@ -1,0 +1,61 @@
+package dev.ashlar.client;
+
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What {@link FileWriter#commit(CommitOptions)} does in the same atomic step as naming the file.
+ * Extended attributes and conditions need feature level 4. Immutable.
+ */
+public final class CommitOptions {
+  /** No extended attributes, no condition, and mode 0755 for missing directories. */
+  public static final CommitOptions DEFAULT = new CommitOptions(List.of(), null, 0755);
+
+  private final List<CommitFiles.Xattr> xattrs;
+  private final CommitFiles.@Nullable Condition condition;
+  private final int directoryMode;
+
+  private CommitOptions(
+      List<CommitFiles.Xattr> xattrs,
+      CommitFiles.@Nullable Condition condition,
+      int directoryMode) {
+    this.xattrs = xattrs;
+    this.condition = condition;
+    this.directoryMode = directoryMode;
+  }
+
+  /** Adds an extended attribute. Each may have 64 KiB, and all of them about 1 MiB. */
+  public CommitOptions withXattr(String name, byte[] value) {
+    CommitFiles.Xattr added = new CommitFiles.Xattr(name, value.clone());
+    return new CommitOptions(
+        Stream.concat(xattrs.stream(), Stream.of(added)).toList(), condition, directoryMode);
+  }
+
+  /**
+   * Replaces only this version of this file, whatever {@link StageOptions#replace} says. The commit
+   * fails with EXISTS if the file was written or replaced, and with NOT_FOUND if the name is gone.
+   */
+  public CommitOptions ifUnchanged(Attr expected) {
+    return new CommitOptions(
+        xattrs, new CommitFiles.Condition(expected.inode(), expected.version()), directoryMode);
+  }
+
+  /** Sets the permission bits of the directories that the commit creates. */
+  public CommitOptions withDirectoryMode(int mode) {
+    return new CommitOptions(xattrs, condition, mode);
+  }
+
+  CommitFiles.Name applyTo(CommitFiles.Name name) {
+    return new CommitFiles.Name(
+        name.parent(),
+        name.directories(),
+        directoryMode,
+        name.name(),
+        Objects.requireNonNullElse(condition, name.condition()),
+        xattrs);
+  }
+}

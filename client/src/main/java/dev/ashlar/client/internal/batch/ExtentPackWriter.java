@@ -1,0 +1,161 @@
+package dev.ashlar.client.internal.batch;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Names;
+import dev.ashlar.client.internal.stripe.ChunkUpload;
+import dev.ashlar.client.internal.stripe.StagingFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes packs with {@link CommitFiles}. It keeps its staging file, and each commit stages the next
+ * chunk, so a pack costs one log entry.
+ */
+public final class ExtentPackWriter implements PackWriter {
+  private final ClientServices services;
+  private @Nullable StagingFile staging;
+
+  /** The policy that the files asked for, and the name whose directory decided if that is empty. */
+  private String requestedPolicy = "";
+
+  private @Nullable Name policySource;
+
+  public ExtentPackWriter(ClientServices services) {
+    this.services = services;
+  }
+
+  @Override
+  public void write(List<SmallFile> files) throws AshlarException {
+    List<SmallFile> left = files;
+    while (!left.isEmpty()) {
+      left = left.subList(writePack(left), left.size());
+    }
+  }
+
+  /** Writes as many of the files as fit into one chunk, and returns their number. */
+  private int writePack(List<SmallFile> files) throws AshlarException {
+    SmallFile first = files.stream().filter(file -> file.bytes() > 0).findFirst().orElse(null);
+    if (first == null) {
+      commit(null, files, List.of());
+      return files.size();
+    }
+    StagingFile staged;
+    List<SmallFile> packed;
+    List<CommittedChunk> chunks;
+    try {
+      staged = stage(first);
+      packed = SmallFile.prefix(files, staged.allocator().effective(staged.policy()).chunkBytes());
+      chunks = upload(staged, packed);
+    } catch (AshlarException e) {
+      // Other directories may have other permissions, or a policy for which there are enough disks.
+      if (e.code() != ErrorCode.TIMEOUT) {
+        files.stream().filter(file -> !inDirectoryOfPolicy(file)).forEach(SmallFile::decline);
+      }
+      throw e;
+    }
+    if (packed.isEmpty() || chunks.size() > 1) { // the file, or a narrower code, needs more chunks
+      List<SmallFile> declined = packed.isEmpty() ? files.subList(0, 1) : packed;
+      declined.forEach(SmallFile::decline);
+      close();
+      return declined.size();
+    }
+    commit(staged, packed, chunks);
+    return packed.size();
+  }
+
+  private StagingFile stage(SmallFile first) throws AshlarException {
+    if (staging == null || !requestedPolicy.equals(first.policy())) {
+      close();
+      Name name = first.name();
+      requestedPolicy = first.policy();
+      policySource = name;
+      long directory = name == null ? 0 : Names.existingDirectory(services.masters(), name);
+      staging = StagingFile.create(services, directory, 0, requestedPolicy, true);
+    }
+    return staging;
+  }
+
+  private boolean inDirectoryOfPolicy(SmallFile file) {
+    Name name = file.name();
+    return name == null
+        || (policySource != null
+            && name.parent() == policySource.parent()
+            && name.directories().equals(policySource.directories()));
+  }
+
+  private List<CommittedChunk> upload(StagingFile staged, List<SmallFile> files)
+      throws AshlarException {
+    ChunkUpload.Source content =
+        writer -> {
+          for (SmallFile file : files) {
+            writer.write(file.content());
+          }
+        };
+    long bytes = files.stream().mapToLong(SmallFile::bytes).sum();
+    return ChunkUpload.run(services, NAME, staged.allocator(), staged.policy(), bytes, content)
+        .chunks();
+  }
+
+  /** Commits the files that were not withdrawn. Files that are all empty need no staging file. */
+  private void commit(
+      @Nullable StagingFile staged, List<SmallFile> files, List<CommittedChunk> chunks)
+      throws AshlarException {
+    int slot = chunks.isEmpty() ? 0 : chunks.getFirst().index();
+    List<SmallFile> committed = new ArrayList<>();
+    List<CommitFiles.File> entries = new ArrayList<>();
+    long offset = 0;
+    for (SmallFile file : files) {
+      if (file.beginCommit()) {
+        committed.add(file);
+        entries.add(file.at(slot, offset));
+      }
+      offset += file.bytes();
+    }
+    if (committed.isEmpty()) {
+      close();
+      return;
+    }
+    CommitFiles command =
+        staged == null
+            ? new CommitFiles(0, 0, 0, chunks, entries, ExtentCommand.Allocation.NONE)
+            : new CommitFiles(
+                staged.lease().inode(),
+                staged.lease().epoch(),
+                0,
+                chunks,
+                entries,
+                staged.allocator().refill(staged.policy(), 1));
+    // The writer of a leased file must learn the outcome. A put gives up at the deadline instead,
+    // so that it cannot replace a file that its caller writes later.
+    FilesCommitted reply = services.commits().send(command, !files.getFirst().isNew());
+    if (staged != null) {
+      staged.allocator().addSpares(command.next(), reply.next());
+    }
+    for (int i = 0; i < committed.size(); i++) {
+      committed.get(i).settle(reply.outcomes().get(i));
+    }
+    if (reply.outcomes().stream()
+        .map(MasterReply.PackedOutcome::refusal)
+        .anyMatch(refusal -> refusal != null && refusal.code() == ErrorCode.CONFLICT)) {
+      close(); // the next pack asks a directory for its policy again
+    }
+  }
+
+  @Override
+  public void close() {
+    StagingFile old = staging;
+    staging = null;
+    if (old != null) {
+      old.close();
+    }
+  }
+}

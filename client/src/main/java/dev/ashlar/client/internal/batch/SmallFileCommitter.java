@@ -1,0 +1,251 @@
+package dev.ashlar.client.internal.batch;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.ClientSettings;
+import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+
+/**
+ * Group commit for small files, new or leased. Files that arrive while one pack is written share
+ * the chunk and the log entry of the next. Thread-safe; runs one thread until it has been idle for
+ * a while.
+ */
+public final class SmallFileCommitter {
+  /** Beyond this queue length, callers write their files themselves. */
+  private static final int MAX_WAITING = 1_024;
+
+  private static final int MAX_ATTEMPTS = 3;
+  private static final long IDLE_NS = 3_000_000_000L;
+
+  /** The longest that a file waits for others to share its commit. */
+  private static final long GATHER_NS = 10_000_000;
+
+  /** A batch this soon after another suggests that more files will follow. */
+  private static final long BUSY_NS = 500_000_000;
+
+  private final ClientServices services;
+  private final Supplier<PackWriter> writers;
+  private final World.Signal arrival;
+  private final ArrayDeque<SmallFile> waiting = new ArrayDeque<>();
+  private boolean running;
+
+  /**
+   * How many files are worth waiting for. It is 1 unless the last commit had concurrent writers.
+   */
+  private int expected = 1;
+
+  public SmallFileCommitter(ClientServices services, Supplier<PackWriter> writers) {
+    this.services = services;
+    this.writers = writers;
+    this.arrival = services.world().signal();
+  }
+
+  /** Queues a file, or declines it if the queue is full. */
+  public synchronized void submit(SmallFile file) {
+    if (waiting.size() == MAX_WAITING) {
+      file.decline();
+      return;
+    }
+    if (!running) {
+      var _ = services.world().start("ashlar-client-small-files", this::run);
+      running = true; // only now, because starting the thread may fail
+    }
+    waiting.add(file);
+    if (waiting.size() >= expected) {
+      arrival.raise();
+    }
+  }
+
+  /**
+   * Queues a new file and returns its {@link SmallFile#outcome}. An interrupt or a timeout
+   * withdraws the file, so that it cannot replace one that the caller puts later. If the commit has
+   * begun, the wait continues, bounded by the commit's deadlines.
+   */
+  public Optional<Attr> commit(SmallFile file) throws AshlarException {
+    submit(file);
+    ClientSettings config = services.config();
+    long limitNs =
+        config
+            .masterDeadline()
+            .plus(config.blockTimeout())
+            .multipliedBy(2L * MAX_ATTEMPTS)
+            .toNanos();
+    boolean interrupted = false;
+    try {
+      while (true) {
+        try {
+          return services.world().await(file.outcome(), limitNs);
+        } catch (InterruptedException | TimeoutException e) {
+          interrupted |= e instanceof InterruptedException;
+          if (file.withdraw()) {
+            file.fail(
+                new AshlarException(
+                    ErrorCode.UNAVAILABLE,
+                    (interrupted ? "Interrupted" : "Timed out")
+                        + " before it was written: nothing was changed"));
+          }
+        }
+      }
+    } catch (ExecutionException e) {
+      throw Transport.asAshlar(e.getCause() == null ? e : e.getCause());
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+
+  /** Writes a batch on the calling thread; see {@link PackWriter#write}. */
+  public void writeNow(List<SmallFile> files) throws AshlarException {
+    try (PackWriter writer = writers.get()) {
+      writeWithRetries(writer, files);
+    }
+  }
+
+  private void run() {
+    boolean idle = false;
+    try (PackWriter writer = writers.get()) {
+      long lastNs = services.world().nanoTime() - BUSY_NS;
+      while (!idle) {
+        gather();
+        List<SmallFile> batch = nextBatch();
+        if (batch.isEmpty()) {
+          idle = !awaitArrival(IDLE_NS) && stopIfIdle();
+        } else {
+          long now = services.world().nanoTime();
+          write(writer, batch, now - lastNs < BUSY_NS);
+          lastNs = now;
+        }
+      }
+    } finally {
+      if (!idle) {
+        abandonQueue();
+      }
+    }
+  }
+
+  /**
+   * Waits briefly for the writers of the last pack. The kernel creates the files of a directory one
+   * at a time, so concurrent writers arrive too far apart to form batches by themselves.
+   */
+  private void gather() {
+    long deadlineNs = services.world().nanoTime() + GATHER_NS;
+    long leftNs = GATHER_NS;
+    while (leftNs > 0 && expectsMore() && awaitArrival(leftNs)) {
+      leftNs = deadlineNs - services.world().nanoTime();
+    }
+  }
+
+  private synchronized boolean expectsMore() {
+    return waiting.size() < expected;
+  }
+
+  /** Expects three quarters of the writers back; the others keep working during the commit. */
+  private synchronized void countWriters(int committed) {
+    expected = Math.clamp((committed + waiting.size() + 1) * 3L / 4, 1, CommitFiles.MAX_FILES);
+  }
+
+  private boolean awaitArrival(long limitNs) {
+    try {
+      return arrival.await(limitNs);
+    } catch (InterruptedException e) {
+      return false;
+    }
+  }
+
+  private synchronized boolean stopIfIdle() {
+    running = !waiting.isEmpty();
+    return !running;
+  }
+
+  /** After an unexpected end of the thread, as by OutOfMemoryError, nobody must keep waiting. */
+  private synchronized void abandonQueue() {
+    running = false;
+    for (SmallFile file = waiting.poll(); file != null; file = waiting.poll()) {
+      file.decline();
+    }
+  }
+
+  /** The oldest file, and the others of its kind and policy that fit into the same pack. */
+  private synchronized List<SmallFile> nextBatch() {
+    expected = 1;
+    // Allocated first, because a file that was dequeued and could not be added would never
+    // complete.
+    List<SmallFile> batch = new ArrayList<>(waiting.size());
+    long bytes = 0;
+    long weight = 0;
+    for (Iterator<SmallFile> all = waiting.iterator();
+        all.hasNext() && batch.size() < CommitFiles.MAX_FILES; ) {
+      SmallFile next = all.next();
+      CommitFiles.Name name = next.name();
+      int nameWeight = name == null ? 0 : name.weight();
+      if (batch.isEmpty()
+          || (next.isNew() == batch.getFirst().isNew()
+              && next.policy().equals(batch.getFirst().policy())
+              && bytes + next.bytes() <= PackWriter.MAX_BYTES
+              && weight + nameWeight <= CommitFiles.MAX_NAME_WEIGHT)) {
+        bytes += next.bytes();
+        weight += nameWeight;
+        batch.add(next);
+        all.remove();
+      }
+    }
+    return batch;
+  }
+
+  /** A few new files after a pause are declined: each gets a chunk that needs no compaction. */
+  private void write(PackWriter writer, List<SmallFile> batch, boolean busy) {
+    try {
+      if (batch.getFirst().isNew()
+          && !busy
+          && batch.size() < services.config().packFiles()
+          && batch.stream().anyMatch(file -> file.bytes() > 0)) {
+        batch.forEach(SmallFile::decline);
+      } else {
+        writeWithRetries(writer, batch);
+        countWriters(batch.size());
+      }
+    } catch (AshlarException e) {
+      batch.forEach(file -> file.fail(e));
+    } catch (RuntimeException | VirtualMachineError e) {
+      batch.forEach(file -> file.outcome().completeExceptionally(e));
+      writer.close();
+    }
+  }
+
+  private static void writeWithRetries(PackWriter writer, List<SmallFile> batch)
+      throws AshlarException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        writer.write(batch.stream().filter(file -> !file.outcome().isDone()).toList());
+        return;
+      } catch (AshlarException e) {
+        writer.close();
+        if (!isStagedDataLost(e)) {
+          throw e;
+        }
+        if (attempt == MAX_ATTEMPTS) { // the leases of the files themselves are not affected
+          throw new AshlarException(
+              ErrorCode.UNAVAILABLE, "Small files could not be written: " + e.getMessage(), e);
+        }
+      }
+    }
+  }
+
+  /** Whether the error means that the staged data is gone and nothing was published. */
+  public static boolean isStagedDataLost(AshlarException e) {
+    return e.code() == ErrorCode.CONFLICT || e.code() == ErrorCode.LEASE_LOST;
+  }
+}

@@ -1,0 +1,198 @@
+package dev.ashlar.client.internal.file;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.Names;
+import dev.ashlar.client.internal.stripe.ChunkUpload;
+import dev.ashlar.client.internal.stripe.ContentWriter;
+import dev.ashlar.client.internal.stripe.StagingFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ReadableByteChannel;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts a file by streaming it into whole chunks of an unnamed file, which the final commit names. A
+ * small file costs two round trips to the leader and one to its chunk servers.
+ */
+public final class StreamingWriter implements PutWriter {
+  /**
+   * Sealed chunks are committed in groups of this size, to bound a commit. They stay invisible
+   * until the file is named.
+   */
+  private static final int CHUNKS_PER_COMMIT = 256;
+
+  /** Sealed chunks are counted at least this often. */
+  private static final long MAX_TRANSFER_BYTES = 1L << 30;
+
+  private final ClientServices services;
+  private final String title;
+  private final StagingFile staging;
+  private final ChunkUpload upload;
+  private final ContentWriter stream;
+
+  /** Takes over at the first hole, or when a chunk cannot be written as planned. */
+  private @Nullable MutableFile rest;
+
+  public StreamingWriter(ClientServices services, PutOptions options) throws AshlarException {
+    this.services = services;
+    title = Names.describe(options.name());
+    staging = options.stage(services, options.expectedSize() != 0);
+    try {
+      upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
+      stream = new ContentWriter(title, services, staging.policy(), upload);
+    } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
+      staging.close();
+      throw e;
+    }
+    stream.expect(options.expectedSize());
+  }
+
+  @Override
+  public void write(ByteBuffer source) throws AshlarException {
+    if (rest == null) {
+      try {
+        stream.write(source);
+      } catch (AshlarException e) {
+        recover(e);
+      }
+    }
+    if (rest != null) {
+      var _ = rest.append(source);
+    }
+    commitIfLarge();
+  }
+
+  @Override
+  public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
+    long start = size();
+    while (rest == null && size() - start < limit) {
+      long part = Math.min(limit - (size() - start), MAX_TRANSFER_BYTES);
+      try {
+        if (stream.transferFrom(source, part) < part) {
+          return size() - start;
+        }
+      } catch (AshlarException e) {
+        recover(e);
+      }
+      commitIfLarge();
+    }
+    var _ = PutWriter.super.transferFrom(source, limit - (size() - start));
+    return size() - start;
+  }
+
+  @Override
+  public boolean trySkip(long bytes) throws AshlarException {
+    seal();
+    MutableFile file = rest != null ? rest : continueAfter(stream.takeSealed());
+    file.resize(size() + bytes);
+    return true;
+  }
+
+  private void seal() throws AshlarException {
+    if (rest == null) {
+      try {
+        stream.seal();
+      } catch (AshlarException e) {
+        recover(e);
+      }
+    }
+  }
+
+  /** Continues after the servers of a chunk failed, or when the policy lacks disks. */
+  private void recover(AshlarException failure) throws AshlarException {
+    if (failure.code() != ErrorCode.CONFLICT) {
+      throw failure;
+    }
+    stream.handOver(services, failure, sealed -> continueAfter(sealed)::write);
+  }
+
+  /** Commits these chunks, and continues with a writer that can put any bytes anywhere. */
+  private MutableFile continueAfter(List<CommittedChunk> sealed) throws AshlarException {
+    Attr prefix = commit(sealed, null, 0);
+    rest = new MutableFile(services, title, staging, prefix);
+    return rest;
+  }
+
+  private void commitIfLarge() throws AshlarException {
+    if (rest != null) {
+      if (rest.pendingEdits() >= ExtentCommand.MAX_CHUNKS) {
+        var _ = rest.fsync();
+      }
+    } else if (stream.sealedChunks() >= CHUNKS_PER_COMMIT) {
+      List<CommittedChunk> sealed = stream.takeSealed();
+      if (!sealed.isEmpty()) {
+        var _ = commit(sealed, null, 0);
+      }
+    }
+  }
+
+  @Override
+  public long size() {
+    return rest != null ? rest.size() : stream.size();
+  }
+
+  @Override
+  public Attr commit(Name name, long modifiedNs) throws AshlarException {
+    seal();
+    if (rest != null) {
+      return rest.release(modifiedNs, name);
+    }
+    Attr attr = commit(stream.takeSealed(), name, modifiedNs);
+    staging.lease().releasedByCommit();
+    return attr;
+  }
+
+  /** The commit that names the file also releases its lease. */
+  private Attr commit(List<CommittedChunk> sealed, @Nullable Name name, long modifiedNs)
+      throws AshlarException {
+    Lease lease = staging.lease();
+    if (lease.isLost()) {
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST,
+          "The masters did not hear from this client for too long and dropped "
+              + title
+              + ": write it again");
+    }
+    ChunkUpload.Result chunks = upload.result(sealed);
+    CommitFiles.File file =
+        new CommitFiles.File(
+            lease.target(ExtentCommand.LATEST, name != null),
+            chunks.extents().toList().stream().map(Publisher::edit).toList(),
+            stream.size(),
+            modifiedNs,
+            name);
+    try {
+      return services
+          .commits()
+          .send(lease.commit(0, chunks.chunks(), file, ExtentCommand.Allocation.NONE), false)
+          .attr();
+    } catch (AshlarException e) {
+      throw e.code() == ErrorCode.CONFLICT
+          ? new AshlarException(
+              ErrorCode.CONFLICT,
+              "Too many disks that took "
+                  + title
+                  + " were lost or replaced before it was complete: write it again",
+              e)
+          : e;
+    }
+  }
+
+  @Override
+  public void close() {
+    if (rest != null) {
+      rest.discardChanges();
+    }
+    stream.close();
+    staging.close();
+  }
+}
