@@ -82,6 +82,7 @@ final class FakeMasterState {
   private long nextChunk = 1;
   private long nextEpoch = 1;
   private int nextServer;
+  private int largestCommit;
   private boolean extents = true;
   private IntFunction<Long> placed = index -> -1L;
   private final List<MasterRequest.ReportBad> reports = new ArrayList<>();
@@ -306,6 +307,7 @@ final class FakeMasterState {
   }
 
   private MasterReply commitFiles(CommitFiles c) throws AshlarException {
+    largestCommit = Math.max(largestCommit, c.chunks().size());
     File staging = new File();
     Map<Integer, Chunk> chunks = Map.of();
     if (c.inode() != 0) {
@@ -598,5 +600,10 @@ final class FakeMasterState {
 
   synchronized int stagedChunks() {
     return files.values().stream().mapToInt(f -> f.staged.size()).sum();
+  }
+
+  /** The most chunks that one commit had. */
+  synchronized int largestCommit() {
+    return largestCommit;
   }
 }

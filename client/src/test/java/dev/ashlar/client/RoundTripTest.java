@@ -1,4 +1,8 @@
 package dev.ashlar.client;
+import java.nio.channels.Channels;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.io.ByteArrayInputStream;
+import java.nio.ByteBuffer;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -101,6 +105,28 @@ class RoundTripTest {
       StageOptions options = StageOptions.DEFAULT.withModified(0);
       Attr attr = FakeCluster.put(fs, "f", new byte[size], options);
       assertEquals(0, attr.modifiedNs() / 1_000_000);
+    }
+  }
+
+  /**
+   * Masters refuse a commit of too many chunks, which would fail the put after its whole upload.
+   */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 20})
+  void aPutOfManyChunksCommitsThemInGroups(int sources) throws Exception {
+    Policy policy = Policy.parse("mirror-1-16k-16k");
+    byte[] content = FakeCluster.bytes(1, 600 * (int) policy.chunkBytes());
+    try (FakeCluster cluster = new FakeCluster(1, policy);
+        AshlarFileSystem fs = cluster.connect();
+        FileWriter writer = fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT)) {
+      writer.write(ByteBuffer.wrap(content, 0, sources == 0 ? content.length : 0));
+      for (int i = 0; i < sources; i++) {
+        int length = content.length / sources;
+        writer.transferFrom(
+            Channels.newChannel(new ByteArrayInputStream(content, i * length, length)));
+      }
+      assertArrayEquals(content, FakeCluster.get(fs, writer.commit().inode()));
+      assertTrue(cluster.state.largestCommit() <= 520, "chunks: " + cluster.state.largestCommit());
     }
   }
 }

@@ -14,7 +14,7 @@ public final class FeatureLevel {
   /** Adds the fsync journal and access control. */
   public static final int JOURNAL = 3;
 
-  /** Adds stepwise changes of large files, and breaking a lease. */
+  /** Adds stepwise changes of large files, breaking a lease, and the one commit for all files. */
   public static final int STEPWISE = 4;
 
   /** The highest level that this program supports. New clusters start here. */

@@ -154,9 +154,7 @@ final class CommitFilesTest {
     assertEquals(
         ErrorCode.TOO_LARGE,
         put(route, name("d/f", Condition.ANY, new Xattr("user.a", new byte[65_537]))));
-    assertEquals(
-        ErrorCode.TOO_LARGE,
-        put(route, name("d/".repeat(CommitFiles.MAX_NAME_WEIGHT + 1) + "f", Condition.ANY)));
+    assertEquals(ErrorCode.TOO_LARGE, put(route, name("d/".repeat(1_025) + "f", Condition.ANY)));
     assertEquals(List.of("file", "link"), rootNames());
   }
 

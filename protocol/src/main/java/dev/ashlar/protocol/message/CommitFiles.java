@@ -88,15 +88,18 @@ public record CommitFiles(
       List<Xattr> xattrs) {
     private static final int XATTR_BYTES_PER_UNIT = 256;
 
+    /** So that a command creates no more directories than files, which cost as much. */
+    private static final int DIRECTORY_WEIGHT = 4;
+
     /** A name directly in a directory, without extended attributes. */
     public static Name of(long parent, String name, boolean replace) {
       return new Name(
           parent, List.of(), 0, name, replace ? Condition.ANY : Condition.ABSENT, List.of());
     }
 
-    /** One for each directory, and for each started 256 bytes of each extended attribute. */
+    /** Four for each directory, and one for each started 256 bytes of each extended attribute. */
     public int weight() {
-      return directories.size()
+      return DIRECTORY_WEIGHT * directories.size()
           + xattrs.stream()
               .mapToInt(x -> Math.max(1, Math.ceilDiv(x.value().length, XATTR_BYTES_PER_UNIT)))
               .sum();

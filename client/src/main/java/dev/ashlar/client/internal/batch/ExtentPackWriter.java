@@ -34,18 +34,18 @@ public final class ExtentPackWriter implements PackWriter {
   }
 
   @Override
-  public void write(List<SmallFile> files) throws AshlarException {
+  public void write(List<SmallFile> files, boolean more) throws AshlarException {
     List<SmallFile> left = files;
     while (!left.isEmpty()) {
-      left = left.subList(writePack(left), left.size());
+      left = left.subList(writePack(left, more), left.size());
     }
   }
 
   /** Writes as many of the files as fit into one chunk, and returns their number. */
-  private int writePack(List<SmallFile> files) throws AshlarException {
+  private int writePack(List<SmallFile> files, boolean more) throws AshlarException {
     SmallFile first = files.stream().filter(file -> file.bytes() > 0).findFirst().orElse(null);
     if (first == null) {
-      commit(null, files, List.of());
+      commit(null, files, List.of(), false);
       return files.size();
     }
     StagingFile staged;
@@ -68,7 +68,7 @@ public final class ExtentPackWriter implements PackWriter {
       close();
       return declined.size();
     }
-    commit(staged, packed, chunks);
+    commit(staged, packed, chunks, more);
     return packed.size();
   }
 
@@ -107,7 +107,10 @@ public final class ExtentPackWriter implements PackWriter {
 
   /** Commits the files that were not withdrawn. Files that are all empty need no staging file. */
   private void commit(
-      @Nullable StagingFile staged, List<SmallFile> files, List<CommittedChunk> chunks)
+      @Nullable StagingFile staged,
+      List<SmallFile> files,
+      List<CommittedChunk> chunks,
+      boolean more)
       throws AshlarException {
     int slot = chunks.isEmpty() ? 0 : chunks.getFirst().index();
     List<SmallFile> committed = new ArrayList<>();
@@ -133,7 +136,7 @@ public final class ExtentPackWriter implements PackWriter {
                 0,
                 chunks,
                 entries,
-                staged.allocator().refill(staged.policy(), 1));
+                staged.allocator().refill(staged.policy(), more ? 1 : 0));
     // The writer of a leased file must learn the outcome. A put gives up at the deadline instead,
     // so that it cannot replace a file that its caller writes later.
     FilesCommitted reply = services.commits().send(command, !files.getFirst().isNew());

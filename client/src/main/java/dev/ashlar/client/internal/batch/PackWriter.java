@@ -15,10 +15,11 @@ public interface PackWriter extends AutoCloseable {
    * Writes and commits files that ask for the same policy and are either all new or all leased.
    * Gives each file its outcome, unless it was withdrawn.
    *
+   * @param more whether to stage a chunk for the next pack
    * @throws AshlarException an error for all the files that have no outcome. After CONFLICT or
    *     LEASE_LOST the staged data is gone, and they can be written again.
    */
-  void write(List<SmallFile> files) throws AshlarException;
+  void write(List<SmallFile> files, boolean more) throws AshlarException;
 
   /** Releases what was staged ahead. The writer stays usable. */
   @Override

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Group commit for small files, new or leased. Files that arrive while one pack is written share
@@ -46,6 +47,12 @@ public final class SmallFileCommitter {
    */
   private int expected = 1;
 
+  /** The first file of the last batch, which is the first to get its outcome. */
+  private @Nullable SmallFile leading;
+
+  /** The files that were queued or written when that happened, each from another writer. */
+  private int concurrent;
+
   public SmallFileCommitter(ClientServices services, Supplier<PackWriter> writers) {
     this.services = services;
     this.writers = writers;
@@ -63,6 +70,9 @@ public final class SmallFileCommitter {
       running = true; // only now, because starting the thread may fail
     }
     waiting.add(file);
+    if (leading != null && !leading.outcome().isDone()) {
+      concurrent++;
+    }
     if (waiting.size() >= expected) {
       arrival.raise();
     }
@@ -110,7 +120,7 @@ public final class SmallFileCommitter {
   /** Writes a batch on the calling thread; see {@link PackWriter#write}. */
   public void writeNow(List<SmallFile> files) throws AshlarException {
     try (PackWriter writer = writers.get()) {
-      writeWithRetries(writer, files);
+      writeWithRetries(writer, files, false);
     }
   }
 
@@ -153,8 +163,8 @@ public final class SmallFileCommitter {
   }
 
   /** Expects three quarters of the writers back; the others keep working during the commit. */
-  private synchronized void countWriters(int committed) {
-    expected = Math.clamp((committed + waiting.size() + 1) * 3L / 4, 1, CommitFiles.MAX_FILES);
+  private synchronized void expectWriters() {
+    expected = Math.clamp((concurrent + 1) * 3L / 4, 1, CommitFiles.MAX_FILES);
   }
 
   private boolean awaitArrival(long limitNs) {
@@ -181,6 +191,8 @@ public final class SmallFileCommitter {
   /** The oldest file, and the others of its kind and policy that fit into the same pack. */
   private synchronized List<SmallFile> nextBatch() {
     expected = 1;
+    leading = waiting.peek();
+    concurrent = waiting.size();
     // Allocated first, because a file that was dequeued and could not be added would never
     // complete.
     List<SmallFile> batch = new ArrayList<>(waiting.size());
@@ -214,22 +226,29 @@ public final class SmallFileCommitter {
           && batch.stream().anyMatch(file -> file.bytes() > 0)) {
         batch.forEach(SmallFile::decline);
       } else {
-        writeWithRetries(writer, batch);
-        countWriters(batch.size());
+        writeWithRetries(writer, batch, true);
+        expectWriters();
       }
     } catch (AshlarException e) {
       batch.forEach(file -> file.fail(e));
     } catch (RuntimeException | VirtualMachineError e) {
       batch.forEach(file -> file.outcome().completeExceptionally(e));
       writer.close();
+    } finally {
+      batch.stream()
+          .filter(file -> !file.outcome().isDone())
+          .forEach(file ->
+              file.fail(
+                  new AshlarException(
+                      ErrorCode.TIMEOUT, "It may not have been written: check whether it exists")));
     }
   }
 
-  private static void writeWithRetries(PackWriter writer, List<SmallFile> batch)
+  private static void writeWithRetries(PackWriter writer, List<SmallFile> batch, boolean more)
       throws AshlarException {
     for (int attempt = 1; ; attempt++) {
       try {
-        writer.write(batch.stream().filter(file -> !file.outcome().isDone()).toList());
+        writer.write(batch.stream().filter(file -> !file.outcome().isDone()).toList(), more);
         return;
       } catch (AshlarException e) {
         writer.close();

@@ -30,14 +30,14 @@ public final class StreamingWriter implements PutWriter {
    */
   private static final int CHUNKS_PER_COMMIT = 256;
 
-  /** Sealed chunks are counted at least this often. */
-  private static final long MAX_TRANSFER_BYTES = 1L << 30;
-
   private final ClientServices services;
   private final String title;
   private final StagingFile staging;
   private final ChunkUpload upload;
   private final ContentWriter stream;
+
+  /** Sealed chunks are counted after at most this many bytes. */
+  private final long stepBytes;
 
   /** Takes over at the first hole, or when a chunk cannot be written as planned. */
   private @Nullable MutableFile rest;
@@ -48,6 +48,7 @@ public final class StreamingWriter implements PutWriter {
     staging = options.stage(services, options.expectedSize() != 0);
     try {
       upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
+      stepBytes = CHUNKS_PER_COMMIT * staging.policy().chunkBytes();
       stream = new ContentWriter(title, services, staging.policy(), upload);
     } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
       staging.close();
@@ -58,32 +59,38 @@ public final class StreamingWriter implements PutWriter {
 
   @Override
   public void write(ByteBuffer source) throws AshlarException {
-    if (rest == null) {
-      try {
-        stream.write(source);
-      } catch (AshlarException e) {
-        recover(e);
+    while (source.hasRemaining()) {
+      ByteBuffer step =
+          source.slice(source.position(), (int) Math.min(source.remaining(), stepBytes));
+      if (rest != null) {
+        var _ = rest.append(step);
+      } else {
+        try {
+          stream.write(step);
+        } catch (AshlarException e) {
+          recover(e);
+        }
       }
+      source.position(source.position() + step.position());
+      commitIfLarge();
     }
-    if (rest != null) {
-      var _ = rest.append(source);
-    }
-    commitIfLarge();
   }
 
   @Override
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
     long start = size();
     while (rest == null && size() - start < limit) {
-      long part = Math.min(limit - (size() - start), MAX_TRANSFER_BYTES);
+      long step = Math.min(limit - (size() - start), stepBytes);
+      boolean ended = false;
       try {
-        if (stream.transferFrom(source, part) < part) {
-          return size() - start;
-        }
+        ended = stream.transferFrom(source, step) < step;
       } catch (AshlarException e) {
         recover(e);
       }
       commitIfLarge();
+      if (ended) {
+        return size() - start;
+      }
     }
     var _ = PutWriter.super.transferFrom(source, limit - (size() - start));
     return size() - start;

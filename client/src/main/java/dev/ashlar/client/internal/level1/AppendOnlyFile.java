@@ -19,7 +19,6 @@ import java.util.concurrent.locks.ReentrantLock;
  * A leased file at feature level 1: it only grows at its end, and a read publishes pending bytes.
  */
 final class AppendOnlyFile implements WritableFile {
-
   private final String name;
   private final Lease lease;
   private final CommittedFile committed;
@@ -31,7 +30,6 @@ final class AppendOnlyFile implements WritableFile {
 
   AppendOnlyFile(ClientServices services, String name, Lease lease, Attr attr)
       throws AshlarException {
-
     this.name = name;
     this.lease = lease;
     this.attr = attr;
@@ -154,7 +152,8 @@ final class AppendOnlyFile implements WritableFile {
   @Override
   public void close() {
     try (var _ = locked();
-        appender) {
+        appender;
+        lease) {
       closed = true;
       committed.close();
     }

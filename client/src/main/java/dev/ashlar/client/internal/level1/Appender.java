@@ -208,13 +208,12 @@ final class Appender implements PutWriter {
     }
   }
 
-  /** Drops the uncommitted bytes and returns the lease. */
+  /** Drops the uncommitted bytes, and returns the lease without waiting for the masters. */
   @Override
   public void close() {
-    try (lease) {
-      if (stream != null) {
-        stream.close();
-      }
+    if (stream != null) {
+      stream.close();
     }
+    lease.closeInBackground();
   }
 }

@@ -22,7 +22,12 @@ import java.util.List;
 record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSender {
   @Override
   public FilesCommitted send(CommitFiles commit, boolean untilDecided) throws AshlarException {
-    if (level.atLeast(FeatureLevel.STEPWISE)) {
+    for (CommitFiles.File file : commit.files()) {
+      if (file.name() != null) {
+        requireSupported(level, file.name());
+      }
+    }
+    if (level.recentlyAtLeast(FeatureLevel.STEPWISE)) {
       return submit(commit, FilesCommitted.class, untilDecided);
     }
     if (commit.isPack()) {

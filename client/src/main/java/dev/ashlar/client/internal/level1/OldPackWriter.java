@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
 /** Creates small files with {@link Command.CommitPack} on clusters below level 4. */
 record OldPackWriter(ClientServices services, PackWriter current) implements PackWriter {
   @Override
-  public void write(List<SmallFile> files) throws AshlarException {
+  public void write(List<SmallFile> files, boolean more) throws AshlarException {
     if (files.isEmpty()
         || !files.getFirst().isNew()
-        || services.level().atLeast(FeatureLevel.STEPWISE)) {
-      current.write(files);
+        || services.level().recentlyAtLeast(FeatureLevel.STEPWISE)) {
+      current.write(files, more);
       return;
     }
     List<SmallFile> plain =

@@ -9,11 +9,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The cluster's feature level. It only rises, so a sufficient answer is cached. Thread-safe. */
 public final class ClusterLevel {
+  private static final long TRUSTED_NS = 3_000_000_000L;
+
   private final MasterClient masters;
   private final AtomicInteger known = new AtomicInteger(FeatureLevel.INITIAL);
 
+  private volatile long askedNs;
+
   public ClusterLevel(MasterClient masters) {
     this.masters = masters;
+    this.askedNs = masters.world().nanoTime() - TRUSTED_NS;
   }
 
   /** The cluster's level, capped at the highest that this client knows. */
@@ -28,6 +33,7 @@ public final class ClusterLevel {
           throw e;
         }
       }
+      askedNs = masters.world().nanoTime();
     }
     return known.get();
   }
@@ -35,6 +41,13 @@ public final class ClusterLevel {
   /** Asks the masters on every call for as long as the answer is no. */
   public boolean atLeast(int level) throws AshlarException {
     return known.get() >= level || current() >= level;
+  }
+
+  /** Like {@link #atLeast}, but may say no for a few seconds after an upgrade, without asking. */
+  public boolean recentlyAtLeast(int level) throws AshlarException {
+    return masters.world().nanoTime() - askedNs < TRUSTED_NS
+        ? known.get() >= level
+        : atLeast(level);
   }
 
   public boolean hasExtents() throws AshlarException {

@@ -51,7 +51,6 @@ public final class MasterClient implements AutoCloseable {
 
   /** Answers a query that the masters are too old to know, by asking them in older terms. */
   public interface Fallback {
-    Fallback NONE = (_, _) -> Optional.empty();
 
     /** Returns empty if there are no such terms. */
     Optional<MasterReply> answer(MasterClient masters, MasterRequest query) throws AshlarException;

@@ -56,7 +56,6 @@ final class ChunkSender implements AutoCloseable {
   private final ClientServices services;
   private final Policy policy;
   private final ChunkPlaces places;
-
   private final StripeCoder coder;
   private final Mailbox<BlockStream.Send> mailbox;
   private final List<ChunkWrite> inFlight = new ArrayList<>();
@@ -73,7 +72,6 @@ final class ChunkSender implements AutoCloseable {
     this.mailbox = new Mailbox<>(services.world());
     this.policy = policy;
     this.places = places;
-
     this.coder = new StripeCoder(policy, services.codes().of(policy));
   }
 

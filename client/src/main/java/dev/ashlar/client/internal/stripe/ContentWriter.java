@@ -36,7 +36,6 @@ public final class ContentWriter implements AutoCloseable {
   private final String name;
   private final Policy policy;
   private final ChunkPlaces places;
-
   private final StripeCoder coder;
   private final ChunkSender sender;
   private final int largestBatch;
@@ -69,7 +68,6 @@ public final class ContentWriter implements AutoCloseable {
     this.name = name;
     this.policy = policy;
     this.places = places;
-
     this.coder = new StripeCoder(policy, services.codes().of(policy));
     this.sender = new ChunkSender(name, services, policy, places);
     this.largestBatch = Math.max(1, pieceBytes(memory / policy.width()) / policy.cellBytes());

@@ -27,7 +27,6 @@ import java.util.Map;
 
 /** Validates and applies {@link ExtentCommand}s. */
 public final class ExtentCommands {
-
   private final Changes c;
   private final LeaseTable leases;
   private final Staging staging;

@@ -65,9 +65,7 @@ public final class FileCommits {
     if (weight > CommitFiles.MAX_NAME_WEIGHT) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
-          "One commit can have "
-              + CommitFiles.MAX_NAME_WEIGHT
-              + " directories or 1 MiB of extended attributes at most");
+          "One commit can have 1,024 directories or 1 MiB of extended attributes at most");
     }
     if (!m.isPack()) {
       return commitFile(m, Kind.COMMIT_FILES);

@@ -18,7 +18,6 @@ import java.util.List;
 
 /** Operations on a file's content as a whole: resizing it, deleting it, and releasing its lease. */
 public final class FileContents {
-
   private final Changes c;
   private final LeaseTable leases;
 

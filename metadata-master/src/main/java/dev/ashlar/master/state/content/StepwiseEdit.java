@@ -59,7 +59,6 @@ public final class StepwiseEdit {
 
   private final Changes c;
   private final LeaseTable leases;
-
   private final DirectoryEntries names;
   private final Commits commits;
   private final ContentChange change;
@@ -152,7 +151,6 @@ public final class StepwiseEdit {
 
   /** Returns whether the new version is complete. */
   private boolean advance(Attr file) {
-
     for (Phase next : EnumSet.range(phase, Phase.TRIM)) {
       phase = next;
       if (!complete(file)) {

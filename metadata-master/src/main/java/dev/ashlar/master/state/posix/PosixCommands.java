@@ -20,13 +20,11 @@ public final class PosixCommands {
 
   private final Changes c;
   private final WriterCommands writers;
-
   private final Holds holds;
 
   public PosixCommands(Changes c, WriterCommands writers) {
     this.c = c;
     this.writers = writers;
-
     this.holds = new Holds(c);
   }
 
