@@ -1,14 +1,14 @@
 package dev.ashlar.client;
-import java.nio.channels.Channels;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.io.ByteArrayInputStream;
-import java.nio.ByteBuffer;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import java.io.ByteArrayInputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.util.LinkedHashSet;
 import java.util.Random;
 import java.util.Set;

@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** A Vector API kernel. It cuts a product into passes that are small enough for C2. */
+/**
+ * A Vector API kernel. It cuts a matrix product into passes that are small enough for the JIT
+ * compiler (C2) to compile well.
+ */
 abstract class VectorKernel implements Kernel {
   private static final int MAX_TARGETS = 4;
 

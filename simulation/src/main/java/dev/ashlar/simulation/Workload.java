@@ -122,16 +122,16 @@ final class Workload {
     }
   }
 
-  private void note(SimWorld world, String what, AshlarException e) {
+  private void note(SimWorld world, String operation, AshlarException e) {
     counts.failed++;
-    trace(world, owner + " " + what + ": " + e.code() + " " + e.getMessage());
+    trace(world, owner + " " + operation + ": " + e.code() + " " + e.getMessage());
     if (e.code() == ErrorCode.INTERNAL) {
-      throw new Violation(owner + " " + what + " met a bug: " + e.getMessage(), e);
+      throw new Violation(owner + " " + operation + " met a bug: " + e.getMessage(), e);
     }
   }
 
-  private static void trace(SimWorld world, String what) {
-    world.scheduler().trace().note(world.scheduler().nowNs(), what);
+  private static void trace(SimWorld world, String operation) {
+    world.scheduler().trace().note(world.scheduler().nowNs(), operation);
   }
 
   private static long now(SimWorld world) {
@@ -139,14 +139,14 @@ final class Workload {
   }
 
   private void step(AshlarFileSystem fs, SimWorld world, Attr dir) {
-    int dice = random.nextInt(100);
-    if (dice < 10) {
+    int roll = random.nextInt(100);
+    if (roll < 10) {
       putSome(fs, world, dir);
-    } else if (dice < 30 || own.size() < 2) {
+    } else if (roll < 30 || own.size() < 2) {
       put(fs, world, dir);
-    } else if (dice < 60) {
-      step(fs, world, dir, own.get(random.nextInt(own.size())), dice);
-    } else if (dice < 70) {
+    } else if (roll < 60) {
+      step(fs, world, dir, own.get(random.nextInt(own.size())), roll);
+    } else if (roll < 70) {
       appendShared(fs, world);
     } else {
       List<NameHistory> all = model.names();
@@ -158,17 +158,17 @@ final class Workload {
     }
   }
 
-  private void step(AshlarFileSystem fs, SimWorld world, Attr dir, NameHistory n, int dice) {
+  private void step(AshlarFileSystem fs, SimWorld world, Attr dir, NameHistory n, int roll) {
     if (n.outcomeUnknown()) {
       Policy p = policy();
       put(fs, world, dir, n, p, size(p)); // overwrite after an unknown outcome
     } else if (random.nextBoolean() && !n.absent()) {
       changeExtents(fs, world, dir, n);
-    } else if (dice < 45) {
+    } else if (roll < 45) {
       append(fs, world, n);
-    } else if (dice < 50) {
+    } else if (roll < 50) {
       truncate(fs, world, n);
-    } else if (dice < 55) {
+    } else if (roll < 55) {
       unlink(fs, world, dir, n);
     } else {
       rename(fs, world, dir, n);
@@ -251,16 +251,16 @@ final class Workload {
 
   /** Returns whether the outcome is known. */
   private boolean change(
-      SimWorld world, NameHistory n, byte @Nullable [] content, String what, Change change) {
+      SimWorld world, NameHistory n, byte @Nullable [] content, String operation, Change change) {
     int version = n.begin(content, now(world));
     try {
       change.make();
       n.done(version, now(world));
       counts.writes++;
-      trace(world, owner + " " + what + " " + n.path() + " is version " + version);
+      trace(world, owner + " " + operation + " " + n.path() + " is version " + version);
       return true;
     } catch (AshlarException e) {
-      note(world, what + " " + n.path() + " version " + version, e);
+      note(world, operation + " " + n.path() + " version " + version, e);
       return !settle(n, version, e);
     }
   }
@@ -563,8 +563,8 @@ final class Workload {
       int part = 1 + random.nextInt(100_000);
       int pauses = !paused && random.nextInt(16) == 0 ? 3 : 0;
       while (into.hasRemaining()) {
-        ByteBuffer some = into.slice(into.position(), Math.min(part, into.remaining()));
-        int n = r.read(into.position(), some);
+        ByteBuffer piece = into.slice(into.position(), Math.min(part, into.remaining()));
+        int n = r.read(into.position(), piece);
         if (n < 0) {
           throw new Violation("A file of " + r.size() + " bytes ends at " + into.position());
         }

@@ -63,7 +63,7 @@ final class StripeVerifier {
   List<String> verify(String policyText, ChunkPlace c) throws AshlarException {
     Policy policy = Policy.parse(policyText);
     ErasureCode code = codes.computeIfAbsent(policyText, _ -> code(policy));
-    List<String> wrong = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     Block[] blocks = new Block[policy.width()];
     for (int i = 0; i < blocks.length; i++) {
       blocks[i] = new Block(c, i, BlockLayout.blockLength(policy, c.storedLength(), i));
@@ -75,13 +75,13 @@ final class StripeVerifier {
         memory[i] = blocks[i].length == 0 ? null : arena.allocate(Math.max(1, window), 64);
       }
       for (long offset = 0; offset < blocks[0].length; offset += window) {
-        window(policy, code, blocks, memory, offset, window, wrong);
+        window(policy, code, blocks, memory, offset, window, problems);
       }
     }
     for (Block b : blocks) {
-      b.checkRoot(wrong);
+      b.checkRoot(problems);
     }
-    return wrong;
+    return problems;
   }
 
   private static long roundUp(long length) {
@@ -95,13 +95,13 @@ final class StripeVerifier {
       @Nullable MemorySegment[] memory,
       long offset,
       int window,
-      List<String> wrong)
+      List<String> problems)
       throws AshlarException {
     boolean whole = true;
     for (int i = 0; i < blocks.length; i++) {
       MemorySegment m = memory[i];
       if (m != null) {
-        whole &= blocks[i].fill(source, m, offset, window, wrong);
+        whole &= blocks[i].fill(source, m, offset, window, problems);
       }
     }
     if (!whole) {
@@ -114,7 +114,7 @@ final class StripeVerifier {
     System.arraycopy(memory, policy.k(), parity, 0, policy.m());
     int bad = code.firstBadParity(data, parity, length);
     if (bad >= 0) {
-      wrong.add(
+      problems.add(
           "parity block "
               + (policy.k() + bad)
               + " does not follow from the data between bytes "
@@ -147,9 +147,10 @@ final class StripeVerifier {
     /**
      * Fills the window with the block's bytes, padded with zeros.
      *
-     * @return false if the block is unreadable; a new failure is added to {@code wrong}
+     * @return false if the block is unreadable; a new failure is added to {@code problems}
      */
-    boolean fill(Source source, MemorySegment memory, long offset, int window, List<String> wrong)
+    boolean fill(
+        Source source, MemorySegment memory, long offset, int window, List<String> problems)
         throws AshlarException {
       if (failed || !place().reachable()) {
         failed = true;
@@ -167,7 +168,7 @@ final class StripeVerifier {
           throw e;
         }
         failed = true;
-        wrong.add(
+        problems.add(
             "block "
                 + index
                 + " on "
@@ -213,11 +214,11 @@ final class StripeVerifier {
     }
 
     /** Checks the root of the slice checksums against the committed one. */
-    void checkRoot(List<String> wrong) {
+    void checkRoot(List<String> problems) {
       if (length > 0
           && !failed
           && Checksums.root(crcs, crcs.length, length) != chunk.roots()[index]) {
-        wrong.add(
+        problems.add(
             "block "
                 + index
                 + " on "

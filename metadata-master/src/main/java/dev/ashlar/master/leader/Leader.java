@@ -124,22 +124,22 @@ public final class Leader {
   /**
    * Starts the term. Blocks on a read barrier and on the first log commands.
    *
-   * @param pulse the pause detector of this process
-   * @param poke requests an early call of {@link #run}
+   * @param pauses the pause detector of this process
+   * @param wakeUp requests an early call of {@link #run}
    */
   public Leader(
       long term,
       Metadata metadata,
       MasterConfig config,
       MasterIdentity identity,
-      PauseDetector pulse,
-      Runnable poke,
+      PauseDetector pauses,
+      Runnable wakeUp,
       RpcSender toServers)
       throws AshlarException {
     this.term = term;
     World world = metadata.world();
-    this.pauseDetector = pulse;
-    pulse.takePausedNs(); // discard pauses from before this term
+    this.pauseDetector = pauses;
+    pauses.takePausedNs(); // discard pauses from before this term
     this.metadata = metadata;
     clock = world::nanoTime;
     wallMs = world::wallMs;
@@ -187,13 +187,20 @@ public final class Leader {
             timing.suspectAfter());
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
-    MisplacedBlocks strays = new MisplacedBlocks();
+    MisplacedBlocks misplaced = new MisplacedBlocks();
     reports =
         new BlockReportProcessor(
-            metadata, liveness, dispatcher, strays, rollback::mayDelete, term << 36);
+            metadata, liveness, dispatcher, misplaced, rollback::mayDelete, term << 36);
     healing =
         new HealingService(
-            metadata, liveness, dispatcher, strays, tokenIssuer, config.placement(), clock, poke);
+            metadata,
+            liveness,
+            dispatcher,
+            misplaced,
+            tokenIssuer,
+            config.placement(),
+            clock,
+            wakeUp);
     selector = new GroupSelector(config.placement().strategy());
     lifecycle = new LifecycleService(metadata, liveness, healing, admission);
     health.register(lifecycle::healthReasons);
@@ -311,11 +318,11 @@ public final class Leader {
   }
 
   /** A bug in one duty must not stop the others. */
-  private static void duty(String what, Runnable duty) {
+  private static void duty(String description, Runnable duty) {
     try {
       duty.run();
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("Leader task '{}' failed unexpectedly, will retry", what, e);
+      LOG.error("Leader task '{}' failed unexpectedly, will retry", description, e);
     }
   }
 

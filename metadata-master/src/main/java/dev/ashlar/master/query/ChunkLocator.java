@@ -33,11 +33,16 @@ public final class ChunkLocator {
   /**
    * Returns the locations from which to read a committed chunk.
    *
-   * @param doubtful whether to include blocks recorded as missing if too few others are readable;
-   *     most of their bytes may be intact, and the reader verifies each slice
+   * @param includeMissing whether to include blocks recorded as missing if too few others are
+   *     readable; most of their bytes may be intact, and the reader verifies each slice
    */
   public static ChunkPlace forReading(
-      int index, ChunkRow row, GroupRow group, ClusterView view, Tokens tokens, boolean doubtful) {
+      int index,
+      ChunkRow row,
+      GroupRow group,
+      ClusterView view,
+      Tokens tokens,
+      boolean includeMissing) {
     Policy policy = Policies.of(group.policy());
     List<BlockPlace> blocks = places(row, group, policy, view, v -> v.health().readable());
     long absent = Chunks.all(policy) & ~Chunks.stored(row, policy);
@@ -45,7 +50,7 @@ public final class ChunkLocator {
     BlockToken token = tokens.issue(row.chunk(), row.version(), BlockToken.READ, 0, group.id());
     if (reachable + Long.bitCount(absent) < policy.k()) {
       blocks = places(row, group, policy, view, _ -> true); // try unresponsive servers too
-      if (doubtful) {
+      if (includeMissing) {
         addDoubtful(blocks, row, group, policy, view, token.expiresMs() >> 10 & 1);
       }
     }

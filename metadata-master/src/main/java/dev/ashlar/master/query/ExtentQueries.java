@@ -63,7 +63,7 @@ public final class ExtentQueries {
   /** The files of a pack share one description, which takes several reads and a signature. */
   private final Map<ChunkAt, Chunk> described = new HashMap<>();
 
-  private record ChunkAt(long chunk, long fileOffset, boolean doubtful) {}
+  private record ChunkAt(long chunk, long fileOffset, boolean includeMissing) {}
 
   public ExtentQueries(ReadTxn txn, ClusterView view, Tokens tokens) {
     t = new Tables(txn);
@@ -93,12 +93,12 @@ public final class ExtentQueries {
     final List<Extent> listed = new ArrayList<>();
     final List<Chunk> chunks = new ArrayList<>();
     private final Map<Long, Integer> positions = new HashMap<>();
-    private final boolean doubtful;
+    private final boolean includeMissing;
     int blocksLeft;
 
-    ChunkList(int blocks, boolean doubtful) {
+    ChunkList(int blocks, boolean includeMissing) {
       blocksLeft = blocks;
-      this.doubtful = doubtful;
+      this.includeMissing = includeMissing;
     }
 
     /** Returns the file offset up to which the page was added. */
@@ -111,8 +111,8 @@ public final class ExtentQueries {
           }
           chunks.add(
               described.computeIfAbsent(
-                  new ChunkAt(extent.chunk(), extent.offset(), doubtful),
-                  _ -> describe(t.chunkOf(extent), extent.offset(), doubtful)));
+                  new ChunkAt(extent.chunk(), extent.offset(), includeMissing),
+                  _ -> describe(t.chunkOf(extent), extent.offset(), includeMissing)));
           blocksLeft -= chunks.getLast().place().blocks().size();
         }
         listed.add(new Extent(extent.offset(), extent.length(), position, extent.chunkOffset()));
@@ -121,13 +121,18 @@ public final class ExtentQueries {
     }
   }
 
-  private Chunk describe(ChunkRow row, long fileOffset, boolean doubtful) {
+  private Chunk describe(ChunkRow row, long fileOffset, boolean includeMissing) {
     GroupRow group = t.groupOf(row);
     int index =
         Math.clamp(fileOffset / Policies.of(group.policy()).chunkBytes(), 0, Integer.MAX_VALUE);
     ChunkPlace place =
         ChunkLocator.forReading(
-            index, Chunks.withValidLength(row, row.storedLength()), group, view, tokens, doubtful);
+            index,
+            Chunks.withValidLength(row, row.storedLength()),
+            group,
+            view,
+            tokens,
+            includeMissing);
     return new Chunk(group.policy(), place, t.filesOfChunk(row.group(), row.chunk(), 2).size() > 1);
   }
 

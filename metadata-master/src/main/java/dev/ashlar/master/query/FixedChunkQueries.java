@@ -151,7 +151,7 @@ public final class FixedChunkQueries {
   }
 
   private Level1.Locator locator(ClusterView view, Tokens tokens) {
-    return (index, row, doubtful) ->
-        ChunkLocator.forReading(index, row, t.groupOf(row), view, tokens, doubtful);
+    return (index, row, includeMissing) ->
+        ChunkLocator.forReading(index, row, t.groupOf(row), view, tokens, includeMissing);
   }
 }

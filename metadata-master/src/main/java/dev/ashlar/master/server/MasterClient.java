@@ -41,8 +41,8 @@ final class MasterClient implements AutoCloseable {
     }
   }
 
-  private Introduced ask(String address, MasterRequest question) throws AshlarException {
-    try (RpcReply reply = client.call(address, question, TIMEOUT)) {
+  private Introduced ask(String address, MasterRequest request) throws AshlarException {
+    try (RpcReply reply = client.call(address, request, TIMEOUT)) {
       if (reply.message() instanceof Introduced i) {
         return i;
       }

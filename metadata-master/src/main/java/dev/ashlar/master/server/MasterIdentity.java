@@ -27,7 +27,8 @@ import java.util.zip.CRC32C;
  * @param group the id of the Raft group, empty until the directory belongs to a cluster
  * @param founders the founding masters, if this is one of them
  * @param started true once Raft has created its log here; a missing log then means data loss
- * @param promises true once the acknowledgement file exists; a missing one then means data loss
+ * @param hasAcknowledgementFile true once the acknowledgement file exists; a missing one then means
+ *     data loss
  */
 public record MasterIdentity(
     String name,
@@ -35,7 +36,7 @@ public record MasterIdentity(
     String group,
     List<Founder> founders,
     boolean started,
-    boolean promises) {
+    boolean hasAcknowledgementFile) {
   static final String FILE = "identity.properties";
 
   /** Format 2 added the checksum. */
@@ -188,7 +189,7 @@ public record MasterIdentity(
     p.setProperty("incarnation", Long.toHexString(incarnation));
     p.setProperty("group", group);
     p.setProperty("started", Boolean.toString(started));
-    p.setProperty("promises", Boolean.toString(promises));
+    p.setProperty("promises", Boolean.toString(hasAcknowledgementFile));
     for (int i = 0; i < founders.size(); i++) {
       Founder f = founders.get(i);
       p.setProperty(

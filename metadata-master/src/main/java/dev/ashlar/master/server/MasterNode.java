@@ -129,8 +129,10 @@ record MasterNode(
   private static void requireLog(MasterConfig config, MasterIdentity identity)
       throws AshlarException {
     Path log = config.dir().resolve("raft").resolve("log").resolve(identity.group());
-    Path promises = RatisReplicator.acknowledgements(config.dir());
-    boolean kept = !identity.promises() || Files.isRegularFile(promises) && size(promises) > 0;
+    Path acknowledgementFile = RatisReplicator.acknowledgements(config.dir());
+    boolean kept =
+        !identity.hasAcknowledgementFile()
+            || Files.isRegularFile(acknowledgementFile) && size(acknowledgementFile) > 0;
     if (identity.started() && (!kept || Files.notExists(log) || Files.isRegularFile(log))) {
       throw new AshlarException(
           ErrorCode.CORRUPT,
@@ -138,7 +140,7 @@ record MasterNode(
               + " of master "
               + config.name()
               + " is missing from "
-              + (kept ? log : promises)
+              + (kept ? log : acknowledgementFile)
               + ", so it cannot safely vote. Give it an empty directory and a new name, run 'bin/ashlar masters replace "
               + config.name()
               + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");

@@ -55,7 +55,7 @@ final class MasterRequestHandler implements RpcHandler {
   private final RequestPools pools;
   private volatile ConsoleLinks console = (_, _) -> "";
   private final Authorizer authorizer = new Authorizer();
-  private final IdentityService introductions;
+  private final IdentityService identities;
   private final QueryDispatcher queries;
   private final Supplier<@Nullable MasterNode> nodes;
 
@@ -65,12 +65,12 @@ final class MasterRequestHandler implements RpcHandler {
   MasterRequestHandler(
       MasterConfig config,
       RequestPools pools,
-      IdentityService introductions,
+      IdentityService identities,
       Supplier<@Nullable MasterNode> nodes) {
     this.config = config;
     this.pools = pools;
-    this.introductions = introductions;
-    queries = new QueryDispatcher(introductions);
+    this.identities = identities;
+    queries = new QueryDispatcher(identities);
     this.nodes = nodes;
   }
 
@@ -95,7 +95,7 @@ final class MasterRequestHandler implements RpcHandler {
     }
     MasterNode node = nodes.get();
     if (request instanceof MasterRequest.Introduce i) {
-      pooled(r, () -> introductions.answer(i, node));
+      pooled(r, () -> identities.answer(i, node));
     } else if (node == null) {
       r.fail(
           ErrorCode.NOT_LEADER,

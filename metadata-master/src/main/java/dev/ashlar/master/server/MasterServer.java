@@ -41,7 +41,7 @@ public final class MasterServer implements AutoCloseable {
 
   private final MasterConfig config;
   private final FatalHandler fatal;
-  private final IdentityService introductions;
+  private final IdentityService identities;
   private final MasterClient others;
   private final RequestPools pools;
   private final RevocationFeed revocations;
@@ -75,11 +75,11 @@ public final class MasterServer implements AutoCloseable {
       throws AshlarException {
     this.config = config;
     this.fatal = fatal;
-    introductions = new IdentityService(identity, restoredFrom);
+    identities = new IdentityService(identity, restoredFrom);
     revocations = LocalRevocations.load(config, () -> node);
     pools = RequestPools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name(), config.credentials());
-    requestHandler = new MasterRequestHandler(config, pools, introductions, () -> node);
+    requestHandler = new MasterRequestHandler(config, pools, identities, () -> node);
     toServers = new RpcClient(config.name(), Role.CHUNK_SERVER, config.credentials());
     boolean done = false;
     try {
@@ -118,7 +118,7 @@ public final class MasterServer implements AutoCloseable {
   private void begin(MasterIdentity identity) {
     try {
       MasterIdentity formed = identity.formed() ? identity : form(identity);
-      introductions.update(formed);
+      identities.update(formed);
       MasterNode n = MasterNode.start(config, formed, others, toServers, fatal);
       node = n;
       if (closed) {

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * Passes each query to the service that answers it. {@link MasterRequestHandler} has authorized it
  * and chosen the thread.
  */
-record QueryDispatcher(IdentityService introductions) {
+record QueryDispatcher(IdentityService identities) {
   /** Limits the retries when a file is replaced or repacked while its layout is read. */
   private static final int LAYOUT_TRIES = 3;
 
@@ -45,7 +45,7 @@ record QueryDispatcher(IdentityService introductions) {
       case MasterRequest.BlockReport b -> leader.reports().process(b);
       case MasterRequest.KeepAlive k -> keepAlive(k, node, leader);
       case MasterRequest.Join j ->
-          introductions.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
+          identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
       case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));

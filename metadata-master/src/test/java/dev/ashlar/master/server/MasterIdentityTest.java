@@ -69,7 +69,7 @@ final class MasterIdentityTest {
     Files.writeString(dir.resolve(MasterIdentity.FILE), old, StandardCharsets.ISO_8859_1);
     MasterIdentity read = MasterIdentity.loadOrCreate(dir, "m1");
     assertEquals(identity.incarnation(), read.incarnation());
-    assertTrue(read.started() && !read.promises());
+    assertTrue(read.started() && !read.hasAcknowledgementFile());
   }
 
   @Test

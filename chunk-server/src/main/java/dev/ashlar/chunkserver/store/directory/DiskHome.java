@@ -73,7 +73,10 @@ public interface DiskHome extends AutoCloseable {
   /** Makes the next start build the index from the log. */
   void invalidateIndex() throws IOException;
 
-  /** The masters' stamp as last stored; empty if there is none or it is damaged. */
+  /**
+   * The last stored stamp of the masters' metadata history, which reveals a rollback; empty if
+   * there is none or it is damaged.
+   */
   byte[] readStamp() throws IOException;
 
   /** Replaces the stamp, durably and atomically. */

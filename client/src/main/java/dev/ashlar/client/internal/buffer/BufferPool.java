@@ -111,13 +111,13 @@ public final class BufferPool {
   }
 
   /** Makes the holder evictable. The oldest is evicted first when memory is short. */
-  public synchronized void addEvictable(Evictable keepsake) {
-    evictables.add(keepsake);
+  public synchronized void addEvictable(Evictable evictable) {
+    evictables.add(evictable);
   }
 
   /** Stops treating the holder as evictable. */
-  public synchronized void removeEvictable(Evictable keepsake) {
-    evictables.remove(keepsake);
+  public synchronized void removeEvictable(Evictable evictable) {
+    evictables.remove(evictable);
   }
 
   /** The bytes that are borrowed or reserved now. */

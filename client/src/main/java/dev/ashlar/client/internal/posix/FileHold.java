@@ -91,21 +91,21 @@ final class FileHold {
   }
 
   private Opened attempt(long clientLease, LeaseWish wish, long deadlineNs) throws AshlarException {
-    Hold mine =
+    Hold own =
         hold != null && hold.clientLease() == clientLease
             ? hold
             : use(registry.create(clientLease));
     Opened opened =
         registry.submit(
             clientLease,
-            dropped -> new PosixCommand.HoldFile(mine, inode, wish, usedEpoch, dropped),
+            dropped -> new PosixCommand.HoldFile(own, inode, wish, usedEpoch, dropped),
             Opened.class);
     confirmedUnder = clientLease;
     return opened.epoch() != 0 || wish != LeaseWish.RECALL
         ? opened
         : lease.poll(
             deadlineNs - services.world().nanoTime(),
-            waitMs -> new PosixRequest.AwaitLease(mine, inode, waitMs),
+            waitMs -> new PosixRequest.AwaitLease(own, inode, waitMs),
             Opened.class);
   }
 

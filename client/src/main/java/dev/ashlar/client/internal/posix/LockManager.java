@@ -238,8 +238,8 @@ public final class LockManager {
     }
   }
 
-  private <T> T await(CompletableFuture<T> result, String what) throws AshlarException {
-    return Detached.await(services.world(), result, services.config().masterDeadline(), what);
+  private <T> T await(CompletableFuture<T> result, String operation) throws AshlarException {
+    return Detached.await(services.world(), result, services.config().masterDeadline(), operation);
   }
 
   public boolean holds(LockKey key) {

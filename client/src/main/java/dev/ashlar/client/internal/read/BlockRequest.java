@@ -9,7 +9,7 @@ final class BlockRequest {
   enum State {
     WAITING,
     /** The bytes have arrived and match their checksums. */
-    HERE,
+    RECEIVED,
     FAILED
   }
 
@@ -42,9 +42,9 @@ final class BlockRequest {
 
   /** A request that fails without being sent. */
   static BlockRequest failed(
-      RangeRead range, int block, BlockPlace place, long from, long to, String why) {
+      RangeRead range, int block, BlockPlace place, long from, long to, String reason) {
     BlockRequest slot = new BlockRequest(range, block, place, from, to, 0);
-    slot.fail(why);
+    slot.fail(reason);
     return slot;
   }
 
@@ -90,19 +90,19 @@ final class BlockRequest {
   }
 
   void complete(ByteBuf verified) {
-    state = State.HERE;
+    state = State.RECEIVED;
     bytes = verified;
   }
 
   /** Records that the server is unreachable or did not answer. The block may be intact. */
-  void fail(String why) {
+  void fail(String reason) {
     state = State.FAILED;
-    failure = why;
+    failure = reason;
   }
 
   /** Records that the server lacks the block, or has it damaged. */
-  void failPermanently(String why) {
-    fail(why);
+  void failPermanently(String reason) {
+    fail(reason);
     gone = true;
   }
 

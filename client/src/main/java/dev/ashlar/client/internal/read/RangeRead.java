@@ -74,8 +74,8 @@ final class RangeRead {
     return to;
   }
 
-  BlockKey key(BlockRequest slot) {
-    return new BlockKey(place.chunk(), place.version(), slot.block());
+  BlockKey key(BlockRequest request) {
+    return new BlockKey(place.chunk(), place.version(), request.block());
   }
 
   /** The bytes that are received if no block fails. */
@@ -87,9 +87,9 @@ final class RangeRead {
    * Returns the first requests to send.
    *
    * @param avoided whether a server is suspect
-   * @param tried whether to probe a suspect server nevertheless
+   * @param probe whether to probe a suspect server nevertheless
    */
-  List<BlockRequest> start(long nowNs, Predicate<String> avoided, Predicate<String> tried) {
+  List<BlockRequest> start(long nowNs, Predicate<String> avoided, Predicate<String> probe) {
     List<BlockRequest> send = new ArrayList<>();
     for (int i = 0; i < policy.k(); i++) {
       long first = firstByte(i);
@@ -98,10 +98,10 @@ final class RangeRead {
         rowsFrom = Math.min(rowsFrom, first);
         rowsTo = Math.max(rowsTo, roundUp(end));
         BlockPlace at = place.blocks().get(i);
-        boolean doubted = at.reachable() && avoided.test(at.server());
+        boolean suspect = at.reachable() && avoided.test(at.server());
         if (!at.reachable()) {
           primary[i] = BlockRequest.failed(this, i, at, first, end, unreachableReason(at));
-        } else if (doubted && !tried.test(at.server())) {
+        } else if (suspect && !probe.test(at.server())) {
           primary[i] =
               BlockRequest.failed(
                   this,
@@ -111,16 +111,16 @@ final class RangeRead {
                   end,
                   "is on " + at.server() + ", which failed or was slow moments ago");
         } else {
-          BlockRequest slot = new BlockRequest(this, i, at, first, end, nowNs);
-          if (doubted) {
-            slot.markLate();
+          BlockRequest request = new BlockRequest(this, i, at, first, end, nowNs);
+          if (suspect) {
+            request.markLate();
           }
-          primary[i] = slot;
-          send.add(slot);
+          primary[i] = request;
+          send.add(request);
         }
       }
     }
-    send.addAll(proceed(nowNs, avoided));
+    send.addAll(advance(nowNs, avoided));
     return send;
   }
 
@@ -167,12 +167,12 @@ final class RangeRead {
    * Compares the checksums of a whole block with the committed root. Returns true for a partial
    * block, which cannot be compared.
    */
-  boolean rootMatches(BlockRequest slot, int[] crcs) {
-    long length = blockLength(slot.block());
-    if (slot.from() != 0 || slot.to() != length || place.roots().length <= slot.block()) {
+  boolean rootMatches(BlockRequest request, int[] crcs) {
+    long length = blockLength(request.block());
+    if (request.from() != 0 || request.to() != length || place.roots().length <= request.block()) {
       return true;
     }
-    return Checksums.root(crcs, crcs.length, length) == place.roots()[slot.block()];
+    return Checksums.root(crcs, crcs.length, length) == place.roots()[request.block()];
   }
 
   boolean done() {
@@ -184,7 +184,7 @@ final class RangeRead {
   }
 
   /** Advances the read after a request has changed state. Returns further requests to send. */
-  List<BlockRequest> proceed(long nowNs, Predicate<String> avoided) {
+  List<BlockRequest> advance(long nowNs, Predicate<String> avoided) {
     if (done || allReceived()) {
       done = true;
       return List.of();
@@ -208,8 +208,8 @@ final class RangeRead {
   }
 
   private boolean allReceived() {
-    for (BlockRequest slot : primary) {
-      if (slot != null && slot.state() != BlockRequest.State.HERE) {
+    for (BlockRequest request : primary) {
+      if (request != null && request.state() != BlockRequest.State.RECEIVED) {
         return false;
       }
     }
@@ -218,10 +218,10 @@ final class RangeRead {
 
   /** Whether a needed block has failed or is late. */
   private boolean missing() {
-    for (BlockRequest slot : primary) {
-      if (slot != null
-          && (slot.state() == BlockRequest.State.FAILED
-              || (slot.state() == BlockRequest.State.WAITING && slot.late()))) {
+    for (BlockRequest request : primary) {
+      if (request != null
+          && (request.state() == BlockRequest.State.FAILED
+              || (request.state() == BlockRequest.State.WAITING && request.late()))) {
         return true;
       }
     }
@@ -235,10 +235,10 @@ final class RangeRead {
     }
     int possible = 0;
     for (int i = 0; i < policy.width(); i++) {
-      BlockRequest slot = source(i);
-      if (isZero(i) || (slot != null && slot.state() != BlockRequest.State.FAILED)) {
+      BlockRequest request = source(i);
+      if (isZero(i) || (request != null && request.state() != BlockRequest.State.FAILED)) {
         possible++;
-      } else if (slot == null && place.blocks().get(i).reachable()) {
+      } else if (request == null && place.blocks().get(i).reachable()) {
         possible++;
       }
     }
@@ -270,24 +270,30 @@ final class RangeRead {
   private @Nullable BlockRequest source(int i) {
     BlockRequest own = i < policy.k() ? primary[i] : null;
     if (own != null && own.from() <= rowsFrom && own.to() >= Math.min(rowsTo, blockLength(i))) {
-      boolean asked = own.state() != BlockRequest.State.FAILED || recovery[i] == null;
-      return asked ? own : recovery[i];
+      boolean usable = own.state() != BlockRequest.State.FAILED || recovery[i] == null;
+      return usable ? own : recovery[i];
     }
     return recovery[i];
   }
 
   /** Counts the blocks to decode from that have arrived, or else those that are still expected. */
-  private int sources(boolean hoped) {
+  private int sources(boolean inFlight) {
     int count = 0;
     for (int i = 0; i < policy.width(); i++) {
-      BlockRequest slot = source(i);
-      if (hoped) {
+      BlockRequest request = source(i);
+      if (inFlight) {
         count +=
-            !isZero(i) && slot != null && slot.state() == BlockRequest.State.WAITING && !slot.late()
+            !isZero(i)
+                    && request != null
+                    && request.state() == BlockRequest.State.WAITING
+                    && !request.late()
                 ? 1
                 : 0;
       } else {
-        count += isZero(i) || (slot != null && slot.state() == BlockRequest.State.HERE) ? 1 : 0;
+        count +=
+            isZero(i) || (request != null && request.state() == BlockRequest.State.RECEIVED)
+                ? 1
+                : 0;
       }
     }
     return count;
@@ -295,21 +301,21 @@ final class RangeRead {
 
   /** Chooses another block to request. Healthy servers come first, then data before parity. */
   private @Nullable BlockRequest nextSource(long nowNs, Predicate<String> avoided) {
-    for (boolean desperate : new boolean[] {false, true}) {
+    for (boolean includeSuspect : new boolean[] {false, true}) {
       for (int i = 0; i < policy.width(); i++) {
         BlockPlace at = place.blocks().get(i);
         if (isZero(i)
             || recovery[i] != null
             || !at.reachable()
-            || (!desperate && avoided.test(at.server()))) {
+            || (!includeSuspect && avoided.test(at.server()))) {
           continue;
         }
         BlockRequest own = source(i);
         if (own == null || (own.state() == BlockRequest.State.FAILED && own.sentAtNs() == 0)) {
-          BlockRequest slot =
+          BlockRequest request =
               new BlockRequest(this, i, at, rowsFrom, Math.min(rowsTo, blockLength(i)), nowNs);
-          recovery[i] = slot;
-          return slot;
+          recovery[i] = request;
+          return request;
         }
       }
     }
@@ -324,17 +330,17 @@ final class RangeRead {
     List<Integer> wanted = new ArrayList<>();
     try {
       for (int i = 0; i < policy.width(); i++) {
-        BlockRequest slot = source(i);
+        BlockRequest request = source(i);
         if (isZero(i)) {
           present[i] = true;
-        } else if (slot != null && slot.state() == BlockRequest.State.HERE) {
+        } else if (request != null && request.state() == BlockRequest.State.RECEIVED) {
           present[i] = true;
-          shards[i] = rows(slot, rows, padded);
+          shards[i] = rows(request, rows, padded);
         }
       }
       for (int i = 0; i < policy.k(); i++) {
-        BlockRequest slot = primary[i];
-        if (slot != null && slot.state() != BlockRequest.State.HERE && !present[i]) {
+        BlockRequest request = primary[i];
+        if (request != null && request.state() != BlockRequest.State.RECEIVED && !present[i]) {
           ByteBuf output = PayloadPool.buffer(rows).writerIndex(rows);
           decoded[i] = output;
           shards[i] = MemorySegment.ofBuffer(output.nioBuffer());
@@ -351,9 +357,9 @@ final class RangeRead {
   }
 
   /** The rows of a received block, padded with zeros if the block ends before them. */
-  private MemorySegment rows(BlockRequest slot, int rows, List<ByteBuf> padded) {
-    ByteBuf bytes = receivedBytes(slot);
-    int skip = (int) (rowsFrom - slot.from());
+  private MemorySegment rows(BlockRequest request, int rows, List<ByteBuf> padded) {
+    ByteBuf bytes = receivedBytes(request);
+    int skip = (int) (rowsFrom - request.from());
     int available = Math.min(rows, bytes.readableBytes() - skip);
     if (available == rows) {
       return MemorySegment.ofBuffer(bytes.nioBuffer(bytes.readerIndex() + skip, rows));
@@ -364,10 +370,10 @@ final class RangeRead {
     return MemorySegment.ofBuffer(copy.nioBuffer());
   }
 
-  private static ByteBuf receivedBytes(BlockRequest slot) {
-    ByteBuf bytes = slot.bytes();
+  private static ByteBuf receivedBytes(BlockRequest request) {
+    ByteBuf bytes = request.bytes();
     if (bytes == null) {
-      throw new IllegalStateException("The bytes of block " + slot.block() + " are not here");
+      throw new IllegalStateException("The bytes of block " + request.block() + " are not here");
     }
     return bytes;
   }
@@ -387,31 +393,31 @@ final class RangeRead {
     if (computed != null) {
       return new ByteBufRange(computed, (int) (offset - rowsFrom), length);
     }
-    BlockRequest slot = primary[block];
-    if (slot != null && slot.state() != BlockRequest.State.HERE) {
-      slot = recovery[block];
+    BlockRequest request = primary[block];
+    if (request != null && request.state() != BlockRequest.State.RECEIVED) {
+      request = recovery[block];
     }
-    if (slot == null) {
+    if (request == null) {
       throw new IllegalStateException("Block " + block + " is outside the range");
     }
-    ByteBuf bytes = receivedBytes(slot);
-    return new ByteBufRange(bytes, bytes.readerIndex() + (int) (offset - slot.from()), length);
+    ByteBuf bytes = receivedBytes(request);
+    return new ByteBufRange(bytes, bytes.readerIndex() + (int) (offset - request.from()), length);
   }
 
   /** A range of a buffer, by absolute index. */
   record ByteBufRange(ByteBuf buffer, int index, int length) {}
 
   /** All requests made so far. */
-  List<BlockRequest> slots() {
+  List<BlockRequest> requests() {
     List<BlockRequest> all = new ArrayList<>();
-    for (BlockRequest slot : primary) {
-      if (slot != null) {
-        all.add(slot);
+    for (BlockRequest request : primary) {
+      if (request != null) {
+        all.add(request);
       }
     }
-    for (BlockRequest slot : recovery) {
-      if (slot != null) {
-        all.add(slot);
+    for (BlockRequest request : recovery) {
+      if (request != null) {
+        all.add(request);
       }
     }
     return all;
@@ -438,7 +444,7 @@ final class RangeRead {
   /** Releases all buffers. Later replies are discarded. */
   void close() {
     closed = true;
-    slots().forEach(BlockRequest::release);
+    requests().forEach(BlockRequest::release);
     for (int i = 0; i < decoded.length; i++) {
       ByteBuf buffer = decoded[i];
       if (buffer != null) {

@@ -47,22 +47,22 @@ final class ReadDriver implements AutoCloseable {
     send(range, range.start(services.world().nanoTime(), health::isSuspect, health::claimProbe));
   }
 
-  private void send(RangeRead range, List<BlockRequest> slots) {
-    for (BlockRequest slot : slots) {
+  private void send(RangeRead range, List<BlockRequest> requests) {
+    for (BlockRequest request : requests) {
       services.hedges().credit();
       services.stats().countRead();
-      ChunkRequest.ReadBlock request =
+      ChunkRequest.ReadBlock message =
           new ChunkRequest.ReadBlock(
-              range.key(slot),
-              slot.place().disk(),
+              range.key(request),
+              request.place().disk(),
               range.place().token(),
-              slot.from(),
-              slot.length());
+              request.from(),
+              request.length());
       mailbox.expect(
-          slot,
+          request,
           services
               .blocks()
-              .send(slot.place().server(), request, null, services.config().blockTimeout()));
+              .send(request.place().server(), message, null, services.config().blockTimeout()));
     }
   }
 
@@ -87,11 +87,11 @@ final class ReadDriver implements AutoCloseable {
       services.stats().countDecode();
     }
     long now = services.world().nanoTime();
-    for (BlockRequest slot : range.slots()) {
-      String server = slot.place().server();
-      if (slot.state() == BlockRequest.State.WAITING
-          && slot.late()
-          && now - slot.sentAtNs() >= services.readHealth().lateNs(server)) {
+    for (BlockRequest request : range.requests()) {
+      String server = request.place().server();
+      if (request.state() == BlockRequest.State.WAITING
+          && request.late()
+          && now - request.sentAtNs() >= services.readHealth().lateNs(server)) {
         services.readHealth().recordSlow(server);
       }
     }
@@ -113,12 +113,14 @@ final class ReadDriver implements AutoCloseable {
   private long untilLate(long nowNs) {
     long wait = FORCED_HEDGE_NS;
     for (RangeRead range : active) {
-      for (BlockRequest slot : range.slots()) {
-        if (slot.state() == BlockRequest.State.WAITING && !slot.late()) {
+      for (BlockRequest request : range.requests()) {
+        if (request.state() == BlockRequest.State.WAITING && !request.late()) {
           wait =
               Math.min(
                   wait,
-                  slot.sentAtNs() + services.readHealth().lateNs(slot.place().server()) - nowNs);
+                  request.sentAtNs()
+                      + services.readHealth().lateNs(request.place().server())
+                      - nowNs);
         }
       }
     }
@@ -128,66 +130,69 @@ final class ReadDriver implements AutoCloseable {
   private void hedgeLateRequests(long nowNs) {
     for (RangeRead range : active) {
       boolean changed = false;
-      for (BlockRequest slot : range.slots()) {
-        if (slot.state() == BlockRequest.State.WAITING && !slot.late() && isLate(slot, nowNs)) {
-          slot.markLate();
+      for (BlockRequest request : range.requests()) {
+        if (request.state() == BlockRequest.State.WAITING
+            && !request.late()
+            && isLate(request, nowNs)) {
+          request.markLate();
           services.stats().countHedge();
           changed = true;
         }
       }
       if (changed) {
-        send(range, range.proceed(nowNs, services.readHealth()::isSuspect));
+        send(range, range.advance(nowNs, services.readHealth()::isSuspect));
       }
     }
   }
 
-  private boolean isLate(BlockRequest slot, long nowNs) {
-    long age = nowNs - slot.sentAtNs();
-    if (age < services.readHealth().lateNs(slot.place().server())) {
+  private boolean isLate(BlockRequest request, long nowNs) {
+    long age = nowNs - request.sentAtNs();
+    if (age < services.readHealth().lateNs(request.place().server())) {
       return false;
     }
     return age > FORCED_HEDGE_NS || services.hedges().trySpend();
   }
 
   private void onReply(Mailbox.Answer<BlockRequest> answer) {
-    BlockRequest slot = answer.request();
-    RangeRead range = slot.range();
+    BlockRequest request = answer.request();
+    RangeRead range = request.range();
     RpcReply reply = answer.reply();
-    String server = slot.place().server();
+    String server = request.place().server();
     if (reply != null) {
       services.readHealth().recordLatency(server, answer.tookNs());
       if (range.closed() || range.done()) {
         reply.close();
         return;
       }
-      accept(slot, reply);
+      accept(request, reply);
     } else {
-      onFailure(slot, answer.error());
+      onFailure(request, answer.error());
     }
     if (!range.closed()) {
-      send(range, range.proceed(services.world().nanoTime(), services.readHealth()::isSuspect));
+      send(range, range.advance(services.world().nanoTime(), services.readHealth()::isSuspect));
     }
   }
 
-  private void onFailure(BlockRequest slot, @Nullable AshlarException error) {
-    String server = slot.place().server();
+  private void onFailure(BlockRequest request, @Nullable AshlarException error) {
+    String server = request.place().server();
     ErrorCode code = error == null ? ErrorCode.INTERNAL : error.code();
-    String why = "on " + server + ": " + (error == null ? "no reason given" : error.getMessage());
-    slot.fail(why);
+    String failure =
+        "on " + server + ": " + (error == null ? "no reason given" : error.getMessage());
+    request.fail(failure);
     switch (code) {
       case UNAVAILABLE, TIMEOUT -> services.readHealth().recordFailure(server);
       case DISK_FAILED -> {
         services.readHealth().recordFailure(server);
-        slot.failPermanently(why);
+        request.failPermanently(failure);
       }
       case BAD_TOKEN -> placesMoved = true;
       case VERSION_GONE, NOT_FOUND -> {
         placesMoved = true;
-        slot.failPermanently(why);
+        request.failPermanently(failure);
       }
       case CORRUPT -> {
-        report(slot, "The server found it corrupt");
-        slot.failPermanently(why);
+        report(request, "The server found it corrupt");
+        request.failPermanently(failure);
       }
       default -> {}
     }
@@ -197,30 +202,30 @@ final class ReadDriver implements AutoCloseable {
    * Accepts a reply that covers the requested range and matches its checksums. Takes ownership of
    * it.
    */
-  private void accept(BlockRequest slot, RpcReply reply) {
+  private void accept(BlockRequest request, RpcReply reply) {
     ByteBuf bytes = reply.payload();
     if (!(reply.message() instanceof ChunkReply.BlockData data)
-        || data.offset() != slot.from()
-        || bytes.readableBytes() != slot.length()) {
+        || data.offset() != request.from()
+        || bytes.readableBytes() != request.length()) {
       reply.close();
-      slot.failPermanently(
+      request.failPermanently(
           "on "
-              + slot.place().server()
+              + request.place().server()
               + " is shorter than it should be, or the server sent something else");
       return;
     }
     ByteBuf whole = bytes;
     if (bytes.nioBufferCount() != 1 || !bytes.isDirect()) {
-      whole = PooledByteBufAllocator.DEFAULT.directBuffer(slot.length()).writeBytes(bytes);
+      whole = PooledByteBufAllocator.DEFAULT.directBuffer(request.length()).writeBytes(bytes);
       reply.close();
     }
-    if (matches(whole, data.crcs()) && slot.range().rootMatches(slot, data.crcs())) {
-      slot.complete(whole);
+    if (matches(whole, data.crcs()) && request.range().rootMatches(request, data.crcs())) {
+      request.complete(whole);
     } else {
       whole.release();
       services.stats().countCorruptBlock();
-      report(slot, "A reader got bytes that do not match their checksums");
-      slot.failPermanently("on " + slot.place().server() + " does not match its checksums");
+      report(request, "A reader got bytes that do not match their checksums");
+      request.failPermanently("on " + request.place().server() + " does not match its checksums");
     }
   }
 
@@ -244,9 +249,9 @@ final class ReadDriver implements AutoCloseable {
   }
 
   /** Reports a bad block to the leader in the background. */
-  private void report(BlockRequest slot, String reason) {
+  private void report(BlockRequest request, String reason) {
     MasterRequest.ReportBad bad =
-        new MasterRequest.ReportBad(slot.range().key(slot), slot.place().disk(), reason);
+        new MasterRequest.ReportBad(request.range().key(request), request.place().disk(), reason);
     services
         .world()
         .startLight(

@@ -33,8 +33,9 @@ public final class Detached {
     return done;
   }
 
-  /** Waits for the result; {@code what} is the subject of the error message. */
-  public static <T> T await(World world, CompletableFuture<T> result, Duration limit, String what)
+  /** Waits for the result; {@code operation} is the subject of the error message. */
+  public static <T> T await(
+      World world, CompletableFuture<T> result, Duration limit, String operation)
       throws AshlarException {
     try {
       return world.await(result, limit.toNanos());
@@ -44,14 +45,14 @@ public final class Detached {
     } catch (TimeoutException e) {
       throw new AshlarException(
           ErrorCode.TIMEOUT,
-          what
+          operation
               + " did not finish within "
               + limit.toSeconds()
               + " s: check that the cluster is reachable",
           e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.TIMEOUT, what + " was interrupted", e);
+      throw new AshlarException(ErrorCode.TIMEOUT, operation + " was interrupted", e);
     }
   }
 }

@@ -177,8 +177,8 @@ public final class MasterClient implements AutoCloseable {
     if (current != null) {
       return current;
     }
-    CompletableFuture<Session> mine = new CompletableFuture<>();
-    CompletableFuture<Session> others = opening.compareAndExchange(null, mine);
+    CompletableFuture<Session> created = new CompletableFuture<>();
+    CompletableFuture<Session> others = opening.compareAndExchange(null, created);
     if (others != null) {
       try {
         return awaitSession(others);
@@ -188,10 +188,10 @@ public final class MasterClient implements AutoCloseable {
     }
     Session faster = session; // another thread may have just opened it
     if (faster == null) {
-      return open(mine);
+      return open(created);
     }
     opening.set(null);
-    mine.complete(faster);
+    created.complete(faster);
     return faster;
   }
 

@@ -38,7 +38,7 @@ final class BlockStream {
    * @param sentAtNs backdated by {@link #refusedForNs} if the server was too busy for it before
    */
   record Send(
-      BlockStream lane,
+      BlockStream stream,
       ChunkRequest request,
       @Nullable StripeBatch batch,
       int upTo,
@@ -155,7 +155,7 @@ final class BlockStream {
   }
 
   /**
-   * Remembers the checksums of a batch that was just added to the chunk, whether or not this lane
+   * Remembers the checksums of a batch that was just added to the chunk, whether or not this stream
    * will send it.
    */
   void added(StripeBatch batch) {
@@ -270,9 +270,9 @@ final class BlockStream {
       }
     } else {
       int kept = BlockLayout.slices(chunk.keep());
-      int[] mine = crcs.toArray();
-      if (s.crcs().length != kept + mine.length
-          || !Arrays.equals(mine, 0, mine.length, s.crcs(), kept, s.crcs().length)) {
+      int[] computed = crcs.toArray();
+      if (s.crcs().length != kept + computed.length
+          || !Arrays.equals(computed, 0, computed.length, s.crcs(), kept, s.crcs().length)) {
         return "the checksums of the sealed block differ from the data sent";
       }
       if (s.root() != Checksums.root(s.crcs(), s.crcs().length, length)) {
@@ -285,11 +285,11 @@ final class BlockStream {
     return null;
   }
 
-  void fail(String why) {
+  void fail(String reason) {
     inFlight.clear();
     refused = null;
     if (failure == null) {
-      failure = why;
+      failure = reason;
     }
   }
 }

@@ -125,16 +125,16 @@ final class ChunkSender implements AutoCloseable {
 
   /** Sends all requests of this chunk that are ready. */
   void push(ChunkWrite chunk) {
-    for (BlockStream lane : chunk.streams()) {
-      for (BlockStream.Send next = lane.next(now()); next != null; next = lane.next(now())) {
+    for (BlockStream stream : chunk.streams()) {
+      for (BlockStream.Send next = stream.next(now()); next != null; next = stream.next(now())) {
         StripeBatch batch = next.batch();
-        ByteBuf payload = batch == null ? null : batch.toSend(lane.index());
+        ByteBuf payload = batch == null ? null : batch.toSend(stream.index());
         mailbox.expect(
             next,
             services
                 .blocks()
                 .send(
-                    lane.place().server(),
+                    stream.place().server(),
                     next.request(),
                     payload,
                     services.config().blockTimeout()));
@@ -226,10 +226,10 @@ final class ChunkSender implements AutoCloseable {
 
   private void onReply(Mailbox.Answer<BlockStream.Send> answer) throws AshlarException {
     BlockStream.Send send = answer.request();
-    BlockStream lane = send.lane();
-    ChunkWrite chunk = lane.chunk();
+    BlockStream stream = send.stream();
+    ChunkWrite chunk = stream.chunk();
     try (RpcReply reply = answer.reply()) {
-      if (!chunk.owns(lane) || lane.failure() != null || abandoned.contains(chunk)) {
+      if (!chunk.owns(stream) || stream.failure() != null || abandoned.contains(chunk)) {
         return; // a reply from a server that was already dropped
       }
       AshlarException error = answer.error();
@@ -237,15 +237,15 @@ final class ChunkSender implements AutoCloseable {
         onFailure(chunk, send, error, answer.tookNs());
       } else if (reply != null && reply.message() instanceof ChunkReply message) {
         StripeBatch sent = send.batch();
-        String complaint = lane.onReply(send, message, answer.tookNs());
-        services.writeHealth().recordLatency(lane.place().server(), answer.tookNs());
-        if (complaint != null) {
-          dropServer(chunk, lane, "failed: " + complaint, false);
+        String mismatch = stream.onReply(send, message, answer.tookNs());
+        services.writeHealth().recordLatency(stream.place().server(), answer.tookNs());
+        if (mismatch != null) {
+          dropServer(chunk, stream, "failed: " + mismatch, false);
         } else if (sent != null) {
-          sent.settled(lane.index());
+          sent.settled(stream.index());
         }
       } else {
-        dropServer(chunk, lane, "sent an unexpected reply", false);
+        dropServer(chunk, stream, "sent an unexpected reply", false);
       }
     }
     push(chunk);
@@ -254,7 +254,7 @@ final class ChunkSender implements AutoCloseable {
   private void onFailure(
       ChunkWrite chunk, BlockStream.Send send, AshlarException error, long afterNs)
       throws AshlarException {
-    BlockStream lane = send.lane();
+    BlockStream stream = send.stream();
     switch (error.code()) {
       case STALE_EPOCH, LEASE_LOST ->
           throw new AshlarException(
@@ -265,34 +265,36 @@ final class ChunkSender implements AutoCloseable {
                   + error.getMessage(),
               error);
       case UNAVAILABLE, TIMEOUT, INTERNAL, DISK_FAILED ->
-          dropServer(chunk, lane, "failed: " + error.getMessage(), true);
+          dropServer(chunk, stream, "failed: " + error.getMessage(), true);
       case NO_SPACE -> {
         chunk.full(String.valueOf(error.getMessage()));
-        dropServer(chunk, lane, "failed: " + error.getMessage(), false);
+        dropServer(chunk, stream, "failed: " + error.getMessage(), false);
       }
       case BAD_TOKEN -> {
-        if (lane.progress() > 0) { // the token was valid earlier, so it expired during a slow write
+        if (stream.progress()
+            > 0) { // the token was valid earlier, so it expired during a slow write
           chunk.expire();
         }
-        dropServer(chunk, lane, "failed: " + error.getMessage(), false);
+        dropServer(chunk, stream, "failed: " + error.getMessage(), false);
       }
       case RETRY, CONFLICT, VERSION_GONE -> {
         // A busy server counts as slow, not as failed.
         boolean busy = error.code() == ErrorCode.RETRY;
-        if (!lane.scheduleRetry(send, busy, afterNs, now())
-            || lane.refusedForNs() > services.config().blockTimeout().toNanos()) {
-          dropServer(chunk, lane, "failed: " + error.getMessage(), busy);
+        if (!stream.scheduleRetry(send, busy, afterNs, now())
+            || stream.refusedForNs() > services.config().blockTimeout().toNanos()) {
+          dropServer(chunk, stream, "failed: " + error.getMessage(), busy);
         }
       }
-      default -> dropServer(chunk, lane, "failed: " + error.getMessage(), false);
+      default -> dropServer(chunk, stream, "failed: " + error.getMessage(), false);
     }
   }
 
-  private void dropServer(ChunkWrite chunk, BlockStream lane, String why, boolean serverInTrouble) {
-    chunk.fail(lane, why);
+  private void dropServer(
+      ChunkWrite chunk, BlockStream stream, String reason, boolean serverInTrouble) {
+    chunk.fail(stream, reason);
     services.stats().countDroppedBlock();
     if (serverInTrouble) {
-      services.writeHealth().recordFailure(lane.place().server());
+      services.writeHealth().recordFailure(stream.place().server());
     }
   }
 
@@ -329,7 +331,7 @@ final class ChunkSender implements AutoCloseable {
   }
 
   private void relocate(ChunkWrite chunk) throws AshlarException {
-    String troubles = chunk.describeFailures();
+    String failures = chunk.describeFailures();
     String full = chunk.full();
     if (!chunk.reclaim()) {
       if (full != null) {
@@ -338,7 +340,7 @@ final class ChunkSender implements AutoCloseable {
         Waits.sleep(services.world(), FULL_DISK_REPORT_MS);
         var _ = chooseOtherGroup(chunk);
       }
-      throw dataEvictedError(chunk, troubles);
+      throw dataEvictedError(chunk, failures);
     }
     long kept = chunk.keptBytes();
     List<StripeBatch> batches = List.copyOf(chunk.batches());
@@ -348,7 +350,7 @@ final class ChunkSender implements AutoCloseable {
       // works.
       do {
         if (chunk.restarts() >= MAX_RESTARTS && (full != null || waitedLongEnough(chunk))) {
-          throw full != null ? noSpaceError(chunk, full) : tooFewServersError(chunk, troubles);
+          throw full != null ? noSpaceError(chunk, full) : tooFewServersError(chunk, failures);
         }
         place(chunk);
       } while (chunk.hasTooFewBlocks());
@@ -453,13 +455,14 @@ final class ChunkSender implements AutoCloseable {
 
   /** Whether the group has enough reachable servers only if recently failed ones are counted. */
   private boolean hasRecentFailures(ChunkPlace place) {
-    int there = 0;
-    int well = 0;
+    int reachableBlocks = 0;
+    int healthyBlocks = 0;
     for (BlockPlace block : place.blocks()) {
-      there += block.reachable() ? 1 : 0;
-      well += block.reachable() && !services.writeHealth().isAvoided(block.server()) ? 1 : 0;
+      reachableBlocks += block.reachable() ? 1 : 0;
+      healthyBlocks +=
+          block.reachable() && !services.writeHealth().isAvoided(block.server()) ? 1 : 0;
     }
-    return there >= policy.minimumBlocks() && well < policy.minimumBlocks();
+    return reachableBlocks >= policy.minimumBlocks() && healthyBlocks < policy.minimumBlocks();
   }
 
   private AshlarException noSpaceError(ChunkWrite chunk, String full) {
@@ -467,7 +470,7 @@ final class ChunkSender implements AutoCloseable {
         ErrorCode.NO_SPACE, "No space for chunk " + chunk.index() + " of " + name + ": " + full);
   }
 
-  private AshlarException tooFewServersError(ChunkWrite chunk, String troubles) {
+  private AshlarException tooFewServersError(ChunkWrite chunk, String failures) {
     return new AshlarException(
         ErrorCode.UNAVAILABLE,
         "Too few chunk servers accepted chunk "
@@ -479,12 +482,12 @@ final class ChunkSender implements AutoCloseable {
             + " blocks of "
             + policy.width()
             + "): "
-            + troubles
+            + failures
             + ". Check the servers with 'ashlar status', then write it again");
   }
 
   /** CONFLICT tells the caller that the staged data is gone and must be written again. */
-  private AshlarException dataEvictedError(ChunkWrite chunk, String troubles) {
+  private AshlarException dataEvictedError(ChunkWrite chunk, String failures) {
     return new AshlarException(
         ErrorCode.CONFLICT,
         "Too many chunk servers failed while chunk "
@@ -492,7 +495,7 @@ final class ChunkSender implements AutoCloseable {
             + " of "
             + name
             + " was written, and its first bytes are no longer in memory to send them elsewhere: "
-            + troubles
+            + failures
             + ". Write it again");
   }
 

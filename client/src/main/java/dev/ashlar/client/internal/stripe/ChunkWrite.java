@@ -52,11 +52,11 @@ final class ChunkWrite {
 
   private void addStreams(int @Nullable [][] keptCrcs) {
     for (int i = 0; i < policy.width(); i++) {
-      BlockStream lane =
+      BlockStream stream =
           new BlockStream(this, i, place.blocks().get(i), keptCrcs == null ? null : keptCrcs[i]);
-      streams.add(lane);
-      if (!lane.place().reachable()) {
-        lane.fail("has no disk at present");
+      streams.add(stream);
+      if (!stream.place().reachable()) {
+        stream.fail("has no disk at present");
       }
     }
   }
@@ -89,8 +89,8 @@ final class ChunkWrite {
   }
 
   /** Whether the block stream belongs to the current attempt. */
-  boolean owns(BlockStream lane) {
-    return streams.get(lane.index()) == lane;
+  boolean owns(BlockStream stream) {
+    return streams.get(stream.index()) == stream;
   }
 
   /** Protects all batches from eviction, to resend them. Returns false if any was evicted. */
@@ -157,12 +157,12 @@ final class ChunkWrite {
   }
 
   /** Drops servers that failed recently, as long as enough others are left. */
-  void avoid(Predicate<String> inTrouble) {
-    for (BlockStream lane : streams) {
-      if (lane.failure() == null
+  void avoid(Predicate<String> failedRecently) {
+    for (BlockStream stream : streams) {
+      if (stream.failure() == null
           && liveBlocks() > policy.minimumBlocks()
-          && inTrouble.test(lane.place().server())) {
-        fail(lane, "was left out because it failed moments ago");
+          && failedRecently.test(stream.place().server())) {
+        fail(stream, "was left out because it failed moments ago");
       }
     }
   }
@@ -173,10 +173,10 @@ final class ChunkWrite {
     length += batch.bytes();
     complete = last;
     long mask = 0;
-    for (BlockStream lane : streams) {
-      lane.added(batch);
-      if (lane.failure() == null && batch.length(lane.index()) > 0) {
-        mask |= 1L << lane.index();
+    for (BlockStream stream : streams) {
+      stream.added(batch);
+      if (stream.failure() == null && batch.length(stream.index()) > 0) {
+        mask |= 1L << stream.index();
       }
     }
     batch.waitFor(mask);
@@ -191,8 +191,8 @@ final class ChunkWrite {
   }
 
   /** Records the message of a server that has no space. */
-  void full(String why) {
-    full = why;
+  void full(String reason) {
+    full = reason;
   }
 
   /** The message of a server without space in this attempt, or null. */
@@ -200,18 +200,18 @@ final class ChunkWrite {
     return full;
   }
 
-  void fail(BlockStream lane, String why) {
-    lane.fail(why);
+  void fail(BlockStream stream, String reason) {
+    stream.fail(reason);
     for (StripeBatch batch : batches) {
-      batch.settled(lane.index());
+      batch.settled(stream.index());
     }
   }
 
   /** Counts the blocks that are durable or may still become so. Empty blocks count. */
   private int liveBlocks() {
     int count = 0;
-    for (BlockStream lane : streams) {
-      if (lane.failure() == null || (complete && blockLength(lane.index()) == 0)) {
+    for (BlockStream stream : streams) {
+      if (stream.failure() == null || (complete && blockLength(stream.index()) == 0)) {
         count++;
       }
     }
@@ -228,8 +228,8 @@ final class ChunkWrite {
    * every root.
    */
   private boolean rootsUnknown() {
-    for (BlockStream lane : streams) {
-      if (lane.failure() != null && !lane.checksumsKnown()) {
+    for (BlockStream stream : streams) {
+      if (stream.failure() != null && !stream.checksumsKnown()) {
         return true;
       }
     }
@@ -241,8 +241,8 @@ final class ChunkWrite {
     if (!complete) {
       return false;
     }
-    for (BlockStream lane : streams) {
-      if (!lane.ended()) {
+    for (BlockStream stream : streams) {
+      if (!stream.ended()) {
         return false;
       }
     }
@@ -260,32 +260,32 @@ final class ChunkWrite {
       return null;
     }
     long patienceNs = spare ? MIN_LAG_NS : MIN_LAG_NS << (1 + Math.min(restarts, MAX_DOUBLINGS));
-    for (BlockStream lane : streams) {
-      if (lane.busy() && nowNs - lane.sentAtNs() > patienceNs && isLate(lane, nowNs)) {
-        return lane;
+    for (BlockStream stream : streams) {
+      if (stream.busy() && nowNs - stream.sentAtNs() > patienceNs && isLate(stream, nowNs)) {
+        return stream;
       }
     }
     return null;
   }
 
-  private boolean isLate(BlockStream lane, long nowNs) {
-    List<Long> sisters = new ArrayList<>();
+  private boolean isLate(BlockStream stream, long nowNs) {
+    List<Long> peerLatenciesNs = new ArrayList<>();
     int alive = 0;
     for (BlockStream other : streams) {
-      if (other != lane
+      if (other != stream
           && other.failure() == null
           && (!complete || blockLength(other.index()) > 0)) {
         alive++;
-        if (other.progress() > lane.progress()) {
-          sisters.add(other.tookNs());
+        if (other.progress() > stream.progress()) {
+          peerLatenciesNs.add(other.tookNs());
         }
       }
     }
-    if (sisters.size() * 2 <= alive) {
+    if (peerLatenciesNs.size() * 2 <= alive) {
       return false; // most servers are slow, so dropping one gains nothing
     }
-    sisters.sort(null);
-    return nowNs - lane.sentAtNs() > LAG_FACTOR * sisters.get(sisters.size() / 2);
+    peerLatenciesNs.sort(null);
+    return nowNs - stream.sentAtNs() > LAG_FACTOR * peerLatenciesNs.get(peerLatenciesNs.size() / 2);
   }
 
   /** The chunk as the commit names it. Requires {@link #ended} and not {@link #hasTooFewBlocks}. */
@@ -293,12 +293,12 @@ final class ChunkWrite {
     long onMember = 0;
     long onReplacement = 0;
     int[] roots = new int[policy.width()];
-    for (BlockStream lane : streams) {
-      int i = lane.index();
-      roots[i] = lane.root();
-      if (blockLength(i) == 0 || (lane.sealed() && !lane.place().replacement())) {
+    for (BlockStream stream : streams) {
+      int i = stream.index();
+      roots[i] = stream.root();
+      if (blockLength(i) == 0 || (stream.sealed() && !stream.place().replacement())) {
         onMember |= 1L << i;
-      } else if (lane.sealed()) {
+      } else if (stream.sealed()) {
         onReplacement |= 1L << i;
       }
     }
@@ -319,8 +319,8 @@ final class ChunkWrite {
    */
   int[][] crcs() {
     int[][] all = new int[policy.width()][];
-    for (BlockStream lane : streams) {
-      all[lane.index()] = lane.crcs();
+    for (BlockStream stream : streams) {
+      all[stream.index()] = stream.crcs();
     }
     return all;
   }
@@ -332,15 +332,15 @@ final class ChunkWrite {
   /** Describes the failed blocks, for an error message. */
   String describeFailures() {
     StringJoiner list = new StringJoiner("; ");
-    for (BlockStream lane : streams) {
-      if (lane.failure() != null) {
+    for (BlockStream stream : streams) {
+      if (stream.failure() != null) {
         list.add(
             String.format(
                 Locale.ROOT,
                 "block %d on %s %s",
-                lane.index(),
-                lane.place().server().isEmpty() ? "no server" : lane.place().server(),
-                lane.failure()));
+                stream.index(),
+                stream.place().server().isEmpty() ? "no server" : stream.place().server(),
+                stream.failure()));
       }
     }
     return list.toString();

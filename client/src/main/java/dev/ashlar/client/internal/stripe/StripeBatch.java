@@ -196,9 +196,9 @@ final class StripeBatch implements BufferPool.Evictable {
   }
 
   /** Sets the blocks whose servers must still receive the batch: bit i for block i. */
-  void waitFor(long lanes) {
+  void waitFor(long blockMask) {
     unreserve();
-    waitingFor = lanes;
+    waitingFor = blockMask;
   }
 
   /** Records that block {@code index} was received, or will not be sent. */

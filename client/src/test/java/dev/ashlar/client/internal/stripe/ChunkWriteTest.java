@@ -43,10 +43,10 @@ class ChunkWriteTest {
       var _ = batch.piece(i);
     }
     chunk.add(batch, false);
-    for (BlockStream lane : chunk.streams()) {
-      BlockStream.Send send = java.util.Objects.requireNonNull(lane.next(0));
-      if (lane.index() < answered) {
-        assertNull(lane.onReply(send, new ChunkReply.Written(batch.length(0)), 10 * MS));
+    for (BlockStream stream : chunk.streams()) {
+      BlockStream.Send send = java.util.Objects.requireNonNull(stream.next(0));
+      if (stream.index() < answered) {
+        assertNull(stream.onReply(send, new ChunkReply.Written(batch.length(0)), 10 * MS));
       }
     }
     return chunk;

@@ -42,15 +42,15 @@ public final class RestrictedContent {
 
   private final Metadata metadata;
   private final ClusterView view;
-  private final TokenIssuer signing;
+  private final TokenIssuer tokenIssuer;
   private final ReadPins pins;
   private final Caller caller;
 
   public RestrictedContent(
-      Metadata metadata, ClusterView view, ReadPins pins, TokenIssuer signing, Caller caller) {
+      Metadata metadata, ClusterView view, ReadPins pins, TokenIssuer tokenIssuer, Caller caller) {
     this.metadata = metadata;
     this.view = view;
-    this.signing = signing;
+    this.tokenIssuer = tokenIssuer;
     this.caller = caller;
     this.pins = pins;
   }
@@ -98,7 +98,7 @@ public final class RestrictedContent {
     page.extents().forEach(e -> ranges.get(e.chunk()).add(new Range(e.chunkOffset(), e.length())));
     List<ExtentReply.Chunk> chunks =
         IntStream.range(0, ranges.size())
-            .mapToObj(i -> signing.narrow(page.chunks().get(i), ranges.get(i)))
+            .mapToObj(i -> tokenIssuer.narrow(page.chunks().get(i), ranges.get(i)))
             .toList();
     return new ExtentReply.Extents(
         page.attr(), page.version(), page.extents(), chunks, page.end(), page.level());
@@ -131,7 +131,7 @@ public final class RestrictedContent {
             ErrorCode.NOT_FOUND, "No readable file refers to chunk " + Long.toHexString(m.chunk()));
       }
       return new ExtentReply.LiveRanges(
-          signing.narrow(queries(txn).liveRanges(m).chunk(), ranges), ranges);
+          tokenIssuer.narrow(queries(txn).liveRanges(m).chunk(), ranges), ranges);
     });
   }
 
@@ -202,6 +202,6 @@ public final class RestrictedContent {
   }
 
   private ExtentQueries queries(ReadTxn txn) {
-    return new ExtentQueries(txn, view, signing.tokens(metadata.world().nanoTime()));
+    return new ExtentQueries(txn, view, tokenIssuer.tokens(metadata.world().nanoTime()));
   }
 }

@@ -73,8 +73,8 @@ public final class ContinuationDriver {
 
   /** Joins the step that is under way, or proposes the next. */
   private CompletableFuture<Message> step(Continuation.Owner owner) {
-    CompletableFuture<Message> mine = new CompletableFuture<>();
-    CompletableFuture<Message> running = steps.putIfAbsent(owner, mine);
+    CompletableFuture<Message> created = new CompletableFuture<>();
+    CompletableFuture<Message> running = steps.putIfAbsent(owner, created);
     if (running != null) {
       return running;
     }
@@ -84,11 +84,11 @@ public final class ContinuationDriver {
             .whenComplete((reply, failure) -> {
               steps.remove(owner);
               if (failure != null) {
-                mine.completeExceptionally(failure);
+                created.completeExceptionally(failure);
               } else {
-                mine.complete(reply);
+                created.complete(reply);
               }
             });
-    return mine;
+    return created;
   }
 }

@@ -108,11 +108,11 @@ public final class Commits {
   /** Validates the fields of a chunk that can be checked without the state. */
   static void requireWellFormed(long size, Policy policy, CommittedChunk chunk) {
     long all = Chunks.all(policy);
-    String which = "Chunk " + chunk.index() + ": ";
+    String prefix = "Chunk " + chunk.index() + ": ";
     if (chunk.index() < 0 || chunk.length() < 1 || chunk.length() > policy.chunkBytes()) {
       throw new Refusal(
           ErrorCode.INVALID,
-          which
+          prefix
               + "cannot hold "
               + chunk.length()
               + " bytes, with policy "
@@ -122,12 +122,12 @@ public final class Commits {
     }
     if (chunk.index() * policy.chunkBytes() + chunk.length() > size) {
       throw new Refusal(
-          ErrorCode.INVALID, which + "reaches past the end of the file (" + size + " bytes)");
+          ErrorCode.INVALID, prefix + "reaches past the end of the file (" + size + " bytes)");
     }
     if (chunk.roots().length != policy.width()) {
       throw new Refusal(
           ErrorCode.INVALID,
-          which
+          prefix
               + "has "
               + chunk.roots().length
               + " roots, but policy "
@@ -138,7 +138,7 @@ public final class Commits {
     }
     if (((chunk.onMember() | chunk.onReplacement()) & ~all) != 0) {
       throw new Refusal(
-          ErrorCode.INVALID, which + "names blocks that policy " + policy + " does not have");
+          ErrorCode.INVALID, prefix + "names blocks that policy " + policy + " does not have");
     }
   }
 
@@ -163,8 +163,8 @@ public final class Commits {
         onReplacement |= staged.targets()[i] == group.replacements()[i] ? Chunks.bit(i) : 0;
       }
     }
-    int have = Long.bitCount(onMember | onReplacement | (Chunks.all(policy) & ~stored));
-    if (have < policy.minimumBlocks()) {
+    int goodBlocks = Long.bitCount(onMember | onReplacement | (Chunks.all(policy) & ~stored));
+    if (goodBlocks < policy.minimumBlocks()) {
       throw new Refusal(
           Long.bitCount(durable | (Chunks.all(policy) & ~stored)) < policy.minimumBlocks()
               ? ErrorCode.INVALID
@@ -172,7 +172,7 @@ public final class Commits {
           "Chunk "
               + chunk.index()
               + ": only "
-              + have
+              + goodBlocks
               + " good blocks are on disks of its placement group, policy "
               + policy
               + " needs "

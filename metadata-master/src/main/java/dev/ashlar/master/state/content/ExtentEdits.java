@@ -130,11 +130,11 @@ final class ExtentEdits {
     requireCount(ranges.size(), ExtentCommand.MAX_EDITS, "ranges in one command");
   }
 
-  static void requireCount(int count, int max, String what) {
+  static void requireCount(int count, int max, String items) {
     if (count < 0 || count > max) {
       throw new Refusal(
           count < 0 ? ErrorCode.INVALID : ErrorCode.TOO_LARGE,
-          "The number of " + what + " must be 0 to " + max + ", not " + count);
+          "The number of " + items + " must be 0 to " + max + ", not " + count);
     }
   }
 

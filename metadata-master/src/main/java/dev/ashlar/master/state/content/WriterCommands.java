@@ -49,16 +49,16 @@ public final class WriterCommands {
   public MasterReply create(long client, Command.Create m) {
     Inodes.directory(c, m.parent());
     Inodes.validName(m.name());
-    EntryRow there = c.entry(m.parent(), m.name());
-    if (there == null) {
+    EntryRow existing = c.entry(m.parent(), m.name());
+    if (existing == null) {
       Command.Mknod file =
           new Command.Mknod(m.parent(), m.name(), m.mode(), m.uid(), m.gid(), m.policy());
       return opened(make(file), client, List.of());
     }
-    if (m.exclusive() || there.type() == FileType.SYMLINK) {
+    if (m.exclusive() || existing.type() == FileType.SYMLINK) {
       throw exists(m.parent(), m.name());
     }
-    return acquire(client, there.inode());
+    return acquire(client, existing.inode());
   }
 
   public AttrReply mknod(Command.Mknod m) {

@@ -100,7 +100,12 @@ final class FixedChunkLayouts {
   }
 
   private List<ChunkPlace> places(
-      Attr attr, @Nullable ExtentRow head, long first, long end, int limit, boolean doubtful) {
+      Attr attr,
+      @Nullable ExtentRow head,
+      long first,
+      long end,
+      int limit,
+      boolean includeMissing) {
     long chunkBytes = Policies.of(attr.policy()).chunkBytes();
     requireExpressible(attr, attr.size() <= Integer.MAX_VALUE * chunkBytes);
     long from = Math.max(first * chunkBytes, head == null ? 0 : head.end());
@@ -118,7 +123,7 @@ final class FixedChunkLayouts {
           locator.locate(
               (int) (extent.offset() / chunkBytes),
               Chunks.withValidLength(t.chunkOf(extent), extent.length()),
-              doubtful));
+              includeMissing));
     }
     return places;
   }

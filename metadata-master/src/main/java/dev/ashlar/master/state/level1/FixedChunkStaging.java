@@ -87,12 +87,12 @@ final class FixedChunkStaging {
     if (!Chunks.isShared(row, policy)) {
       return 0;
     }
-    long there = 0;
+    long present = 0;
     for (int i = 0; i < policy.width(); i++) {
       boolean onMember = group.target(i) == group.members()[i];
-      there |= (onMember ? ~row.missing() : row.onReplacement()) & Chunks.bit(i);
+      present |= (onMember ? ~row.missing() : row.onReplacement()) & Chunks.bit(i);
     }
-    return Chunks.all(policy) & ~there;
+    return Chunks.all(policy) & ~present;
   }
 
   private ChunkPlace newVersion(long inode, long epoch, int index, ChunkRow committed) {

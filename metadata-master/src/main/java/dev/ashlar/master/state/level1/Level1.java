@@ -30,9 +30,10 @@ public final class Level1 implements OldRows {
     /**
      * Locates the chunk at an index of a file.
      *
-     * @param doubtful whether to include blocks recorded as missing if too few others are readable
+     * @param includeMissing whether to include blocks recorded as missing if too few others are
+     *     readable
      */
-    ChunkPlace locate(int index, ChunkRow row, boolean doubtful);
+    ChunkPlace locate(int index, ChunkRow row, boolean includeMissing);
   }
 
   private final Changes c;

@@ -140,9 +140,9 @@ final class PackCommit {
               + target.policy);
     }
 
-    EntryRow there = c.entry(link.parent(), link.name());
-    if (there != null) {
-      names.remove(link.parent(), link.name(), there);
+    EntryRow existing = c.entry(link.parent(), link.name());
+    if (existing != null) {
+      names.remove(link.parent(), link.name(), existing);
     }
     long inode = c.nextInode();
     Attr fresh =

@@ -66,16 +66,16 @@ public final class Attributes {
     validName(x.name());
     requireValueSize(x.value());
     boolean policy = x.name().equals(POLICY);
-    boolean there =
+    boolean present =
         policy
             ? !row.attr().policy().isEmpty()
             : c.bytes(Inodes.xattrKey(x.inode(), x.name())) != null;
-    if (x.create() && there) {
+    if (x.create() && present) {
       throw new Refusal(
           ErrorCode.EXISTS,
           Inodes.path(c, x.inode()) + ": has an attribute " + x.name() + " already");
     }
-    if (x.replace() && !there) {
+    if (x.replace() && !present) {
       throw noAttribute(c, x.inode(), x.name());
     }
     if (policy) {

@@ -27,7 +27,7 @@ public final class PathWalk {
   private final boolean followLast;
   private final BiConsumer<InodeRow, String> beforeLookup;
   private final Deque<String> rest = new ArrayDeque<>();
-  private InodeRow here;
+  private InodeRow current;
   private long parent;
   private String name = "";
   private int links;
@@ -52,7 +52,7 @@ public final class PathWalk {
       throw new Refusal(
           ErrorCode.NAME_TOO_LONG, "A path of more than " + MAX_PATH_BYTES + " bytes is too long");
     }
-    here = Inodes.existing(t, Attr.ROOT);
+    current = Inodes.existing(t, Attr.ROOT);
   }
 
   public MasterReply.Resolved walk() {
@@ -60,7 +60,7 @@ public final class PathWalk {
     while (!rest.isEmpty()) {
       step(rest.pop());
     }
-    return new MasterReply.Resolved(here.attr(), parent, name);
+    return new MasterReply.Resolved(current.attr(), parent, name);
   }
 
   /**
@@ -82,7 +82,7 @@ public final class PathWalk {
   }
 
   private void step(String part) {
-    if (!here.attr().isDirectory()) {
+    if (!current.attr().isDirectory()) {
       throw new Refusal(ErrorCode.NOT_DIRECTORY, path + ": not a directory");
     }
     switch (part) {
@@ -93,17 +93,17 @@ public final class PathWalk {
   }
 
   private void up() {
-    if (here.parent() != 0) {
-      here = Inodes.existing(t, here.parent());
-      parent = here.parent();
-      name = here.name();
+    if (current.parent() != 0) {
+      current = Inodes.existing(t, current.parent());
+      parent = current.parent();
+      name = current.name();
     }
   }
 
   private void down(String part) {
     Inodes.validName(part);
-    beforeLookup.accept(here, part);
-    EntryRow entry = t.entry(here.attr().inode(), part);
+    beforeLookup.accept(current, part);
+    EntryRow entry = t.entry(current.attr().inode(), part);
     if (entry == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, path + ": no such file or directory");
     }
@@ -111,9 +111,9 @@ public final class PathWalk {
     if (entry.type() == FileType.SYMLINK && (followLast || !rest.isEmpty())) {
       follow(next.target());
     } else {
-      parent = here.attr().inode();
+      parent = current.attr().inode();
       name = part;
-      here = next;
+      current = next;
     }
   }
 
@@ -122,7 +122,7 @@ public final class PathWalk {
       throw new Refusal(ErrorCode.INVALID, path + ": too many levels of symbolic links");
     }
     if (target.startsWith("/")) {
-      here = Inodes.existing(t, Attr.ROOT);
+      current = Inodes.existing(t, Attr.ROOT);
       parent = 0;
       name = "";
     }

@@ -63,12 +63,12 @@ final class LockTable {
     int h = 0;
     int w = 0;
     while (h < held.size() && w < wanted.size()) {
-      LockRange theirs = held.get(h);
-      LockRange ours = wanted.get(w);
-      if (theirs.overlaps(ours) && (theirs.exclusive() || ours.exclusive())) {
-        return theirs;
+      LockRange other = held.get(h);
+      LockRange requested = wanted.get(w);
+      if (other.overlaps(requested) && (other.exclusive() || requested.exclusive())) {
+        return other;
       }
-      if (theirs.end() <= ours.end()) {
+      if (other.end() <= requested.end()) {
         h++;
       } else {
         w++;

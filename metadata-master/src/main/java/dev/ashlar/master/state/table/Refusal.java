@@ -13,8 +13,8 @@ public final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1L;
   private final ErrorCode code;
 
-  public Refusal(ErrorCode code, String sentence) {
-    super(sentence, null, false, false);
+  public Refusal(ErrorCode code, String message) {
+    super(message, null, false, false);
     this.code = code;
   }
 
@@ -23,14 +23,14 @@ public final class Refusal extends RuntimeException {
   }
 
   public ErrorReply reply() {
-    return new ErrorReply(code, sentence());
+    return new ErrorReply(code, message());
   }
 
   public AshlarException exception() {
-    return new AshlarException(code, sentence());
+    return new AshlarException(code, message());
   }
 
-  private String sentence() {
+  private String message() {
     String s = getMessage();
     return s == null ? code.name() : s;
   }
