@@ -352,6 +352,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Starts a new file, which is invisible until it is committed. */
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
+    FileNames.check(name);
     return stage(parent, List.of(), name, options);
   }
 
@@ -363,15 +364,20 @@ public final class AshlarFileSystem implements AutoCloseable {
   public FileWriter stageBelow(long directory, String path, StageOptions options)
       throws AshlarException {
     List<String> names = List.of(path.split("/", -1));
+    try {
+      for (String name : names) {
+        FileNames.check(name);
+      }
+    } catch (AshlarException e) {
+      throw new AshlarException(
+          e.code(), "'" + path + "' is not a relative path to a file: " + e.getMessage(), e);
+    }
     return stage(directory, names.subList(0, names.size() - 1), names.getLast(), options);
   }
 
   private FileWriter stage(long parent, List<String> directories, String name, StageOptions options)
       throws AshlarException {
-    for (String directory : directories) {
-      FileNames.check(directory);
-    }
-    FileNames.check(name);
+
     PutOptions put = options.at(parent, directories, name);
     PutWriter writer =
         config.packBytes() == 0 || options.expectedSize() > config.packBytes()

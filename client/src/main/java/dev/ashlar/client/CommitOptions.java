@@ -30,7 +30,8 @@ public final class CommitOptions {
 
   /** Adds an extended attribute. Each may have 64 KiB, and all of them about 1 MiB. */
   public CommitOptions withXattr(String name, byte[] value) {
-    CommitFiles.Xattr added = new CommitFiles.Xattr(name, value.clone());
+    CommitFiles.Xattr added =
+        new CommitFiles.Xattr(Objects.requireNonNull(name, "name"), value.clone());
     return new CommitOptions(
         Stream.concat(xattrs.stream(), Stream.of(added)).toList(), condition, directoryMode);
   }
@@ -46,6 +47,10 @@ public final class CommitOptions {
 
   /** Sets the permission bits of the directories that the commit creates. */
   public CommitOptions withDirectoryMode(int mode) {
+    if ((mode & ~07777) != 0) {
+      throw new IllegalArgumentException(
+          "A mode must be 0 to 07777, not 0" + Integer.toOctalString(mode));
+    }
     return new CommitOptions(xattrs, condition, mode);
   }
 

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.CommitOptions;
@@ -125,10 +126,10 @@ final class CommitOptionsTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "/a", "a/", "a//b", "../a", "a/./b"})
   void aPathThatIsNotPlainlyRelativeIsRefusedAtOnce(String path) {
-    assertEquals(
-        ErrorCode.INVALID,
+    AshlarException e =
         assertThrows(
-                AshlarException.class, () -> fs.stageBelow(Attr.ROOT, path, StageOptions.DEFAULT))
-            .code());
+            AshlarException.class, () -> fs.stageBelow(Attr.ROOT, path, StageOptions.DEFAULT));
+    assertEquals(ErrorCode.INVALID, e.code());
+    assertTrue(e.getMessage().startsWith("'" + path + "' is not"), e::getMessage);
   }
 }
