@@ -223,6 +223,20 @@ final class CommitFilesTest {
     assertEquals(List.of(), rootNames());
   }
 
+  /** Its staged file is gone too, but NOT_FOUND would blame the directory. */
+  @Test
+  void aWriterWhoseLeaseWasClosedIsToldSo() {
+    upgrade(Route.STAGED);
+    CommitFiles commit = command(Route.STAGED, name("f", Condition.ANY));
+    World.done(w.apply(new LogCommand.CloseLeases(new long[] {commit.epoch()})));
+    World.refused(ErrorCode.LEASE_LOST, w.ask(commit));
+    World.refused(
+        ErrorCode.LEASE_LOST,
+        w.ask(
+            new ExtentCommand.AllocateChunks(
+                commit.inode(), commit.epoch(), ExtentCommand.Allocation.NONE, new int[0])));
+  }
+
   @Test
   void olderLevelsRefuseIt() {
     x.upgrade();

@@ -39,7 +39,7 @@ class RoleTableTest {
       """
       WriteBlock SealBlock Mkdir Create Stage AcquireLease Allocate Commit ReleaseLease Truncate
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
-      AllocateChunks StageEdits CommitExtents CloneRange Relocate SetFilePolicy MakeSpecial
+      AllocateChunks StageEdits CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       """;
   private static final String SCAN =
