@@ -12,6 +12,7 @@ import dev.ashlar.client.internal.file.PutWriter;
 import dev.ashlar.client.internal.file.SmallFileWriter;
 import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.client.internal.read.CommittedFile;
+import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
@@ -446,6 +447,12 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public int read(FileHandle handle, long offset, ByteBuffer target) throws AshlarException {
     return handle.file().read(offset, target);
+  }
+
+  /** Like {@link FileReader#read(long[], ByteBuffer[])}, for a handle. */
+  public void read(FileHandle handle, long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    Ranges.requirePairs(offsets, targets);
+    handle.file().read(offsets, targets);
   }
 
   /**

@@ -35,6 +35,17 @@ public interface FileReader extends AutoCloseable {
   int read(long offset, ByteBuffer target) throws AshlarException;
 
   /**
+   * Reads from each offset until its target is full or the file ends. Many small ranges cost much
+   * less this way than one by one.
+   */
+  default void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    Ranges.requirePairs(offsets, targets);
+    for (int i = 0; i < offsets.length; i++) {
+      var _ = read(offsets[i], targets[i]);
+    }
+  }
+
+  /**
    * Copies up to {@code length} bytes from {@code offset} to {@code target}, reading ahead.
    *
    * @return bytes written, which are fewer than {@code length} only at the end of the file

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
@@ -24,6 +25,12 @@ final class PinnedFileReader implements FileReader {
   @Override
   public int read(long offset, ByteBuffer target) throws AshlarException {
     return reader.read(offset, target);
+  }
+
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    Ranges.requirePairs(offsets, targets);
+    reader.read(offsets, targets);
   }
 
   @Override

@@ -43,6 +43,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -263,7 +265,9 @@ class MutableFilesTest {
     assertArrayEquals(model, read(handle));
     assertEquals(
         List.of("WriteBlock", "WriteBlock", "CommitFiles"),
-        requests.stream().filter(name -> !Set.of("Renew", "ReadBlock").contains(name)).toList());
+        requests.stream()
+            .filter(name -> !Set.of("Renew", "ReadBlock", "ReadBlocks").contains(name))
+            .toList());
   }
 
   @Test
@@ -481,6 +485,64 @@ class MutableFilesTest {
     assertArrayEquals(model, committed(handle.inode()));
   }
 
+  /** The writer's ranges are in memory, uploaded, committed, holes, and past the end. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "UNSUPPORTED_VERSION", "UNAVAILABLE"})
+  void scatteredRangesAreReadInBatches(String firstBatchFails) throws IOException {
+    byte[] model = bytes(3 * MIB);
+    FileHandle handle = create("scattered" + firstBatchFails, "", model);
+    fs.punchHole(handle, MIB, 100 * KIB);
+    Arrays.fill(model, MIB, MIB + 100 * KIB, (byte) 0);
+    fs.fsync(handle);
+    byte[] before = model.clone();
+    for (int i = 1; i <= 60; i++) {
+      overwrite(handle, model, random.nextInt(2 * MIB), 3001);
+      if (i == 30) {
+        handle.startUpload();
+      }
+    }
+    long[] offsets =
+        LongStream.concat(
+                random.longs(200, 0, model.length),
+                LongStream.of(model.length - 9, model.length + 9))
+            .toArray();
+    List<Object> requests = new CopyOnWriteArrayList<>();
+    AtomicBoolean fails = new AtomicBoolean(!firstBatchFails.isEmpty());
+    client.intercept((request, forward) -> {
+      requests.add(request);
+      return request instanceof ChunkRequest.ReadBlocks && fails.getAndSet(false)
+          ? InterceptedClient.failure(ErrorCode.valueOf(firstBatchFails), "not now")
+          : forward.get();
+    });
+    try (FileReader reader = fs.reader(handle.inode())) {
+      for (byte[] expected : List.of(model, before)) {
+        ByteBuffer[] targets =
+            Stream.generate(() -> ByteBuffer.allocate(4 * KIB))
+                .limit(offsets.length)
+                .toArray(ByteBuffer[]::new);
+        if (expected == model) {
+          fs.read(handle, offsets, targets);
+        } else {
+          reader.read(offsets, targets);
+        }
+        for (int i = 0; i < offsets.length; i++) {
+          int from = (int) Math.min(offsets[i], expected.length);
+          assertEquals(
+              ByteBuffer.wrap(expected, from, Math.min(4 * KIB, expected.length - from)),
+              targets[i].flip());
+        }
+      }
+    }
+    long reads =
+        requests.stream()
+            .filter(request ->
+                request instanceof ChunkRequest.ReadBlock
+                    || request instanceof ChunkRequest.ReadBlocks)
+            .count();
+    assertTrue(reads < offsets.length, reads + " requests for twice " + offsets.length + " ranges");
+    fs.release(handle);
+  }
+
   @Test
   void compactionFetchesInterleavedExtentsWithFewRequests() throws IOException {
     byte[] model = bytes(6 * MIB);
@@ -498,7 +560,7 @@ class MutableFilesTest {
       return forward.get();
     });
     compact();
-    long reads = requests.stream().filter("ReadBlock"::equals).count();
+    long reads = requests.stream().filter(name -> name.startsWith("ReadBlock")).count();
     assertTrue(reads < extents / 4, reads + " requests for " + extents + " extents");
     assertEquals(1, fs.usage(handle.inode()).usage().extents());
     assertArrayEquals(model, committed(handle.inode()));

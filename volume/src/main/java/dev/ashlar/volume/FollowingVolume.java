@@ -66,6 +66,11 @@ final class FollowingVolume {
     public void read(long offset, ByteBuffer target) throws AshlarException {
       pinned.read(offset, target);
     }
+
+    @Override
+    public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+      pinned.read(offsets, targets);
+    }
   }
 
   FollowingVolume(Catalog catalog, long inode, LongSupplier memoryBytes) {

@@ -139,6 +139,16 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   }
 
   @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    call(handle, current -> fs.read(current, offsets, targets));
+    for (int i = 0; i < offsets.length; i++) {
+      if (targets[i].hasRemaining()) {
+        throw Blocks.corrupt("data", offsets[i] / BLOCK_BYTES);
+      }
+    }
+  }
+
+  @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
     syncSize = offset + source.remaining();
     change(current -> append(current, offset, source));

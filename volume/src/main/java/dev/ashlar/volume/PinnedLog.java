@@ -68,6 +68,26 @@ final class PinnedLog implements LogSource, AutoCloseable {
     }
   }
 
+  /** Once a loss is known, ranges are read one by one, to learn which are affected. */
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    try {
+      if (!damaged) {
+        reader.read(offsets, targets);
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.DATA_LOST) {
+        throw e;
+      }
+      damaged = true;
+    }
+    for (int i = 0; i < offsets.length; i++) {
+      if (targets[i].hasRemaining()) {
+        read(offsets[i], targets[i]);
+      }
+    }
+  }
+
   @Override
   public List<RangeSet.Range> storedRanges() throws AshlarException {
     RangeSet stored = new RangeSet();

@@ -146,6 +146,7 @@ final class ChunkHandler implements RpcHandler {
           lookUp(request, r.disk(), () -> read(request, r));
         }
       }
+      case ChunkRequest.ReadBlocks r -> readBatch(request, r);
       case ChunkRequest.StatBlock s -> lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> lookUp(request, l.disk(), () -> list(request, l));
       case ChunkRequest.GetServerState _ ->
@@ -297,6 +298,27 @@ final class ChunkHandler implements RpcHandler {
       }
     }
     return true;
+  }
+
+  private void readBatch(RpcRequest request, ChunkRequest.ReadBlocks r) {
+    long disk = r.reads().isEmpty() ? 0 : r.reads().getFirst().disk();
+    try {
+      BatchedRead batch =
+          new BatchedRead(
+              request,
+              r,
+              disk,
+              disks.serving(disk),
+              read -> {
+                admitRead(read);
+                recordLoad(read);
+              });
+      if (!batch.tryReply(false)) {
+        lookUp(request, disk, () -> batch.tryReply(true));
+      }
+    } catch (AshlarException e) {
+      fail(request, e);
+    }
   }
 
   private void admitRead(ChunkRequest.ReadBlock r) throws AshlarException {

@@ -13,12 +13,16 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ChunkRequest.ReadBlock;
+import dev.ashlar.protocol.message.ChunkRequest.ReadBlocks;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -77,6 +81,34 @@ class RequestsTest {
             f.client.call(server, new ChunkRequest.StatBlock(block, disk, token), null);
     assertTrue(info.sealed());
     assertArrayEquals(crcs, info.crcs());
+  }
+
+  @Test
+  void aBatchOfReadsEndsBeforeTheFirstThatFails() throws AshlarException {
+    BlockKey block = new BlockKey(1, 1, 0);
+    BlockToken token = f.master.token(1, 1, 7, GROUP);
+    byte[] bytes = f.bytes(8 * SLICE + 5);
+    f.client.put(server, disk, block, token, bytes, SLICE);
+    ReadBlock last = new ReadBlock(block, disk, token, 8 * SLICE - 1, SLICE);
+    ReadBlock first = new ReadBlock(block, disk, token, 3, 4);
+    byte[] both =
+        ByteBuffer.allocate(2 * SLICE + 5)
+            .put(bytes, 7 * SLICE, SLICE + 5)
+            .put(bytes, 0, SLICE)
+            .array();
+    for (ReadBlock bad :
+        List.of(
+            new ReadBlock(block, disk, f.master.token(2, 1, 7, GROUP), 0, 1),
+            new ReadBlock(new BlockKey(1, 1, 1), disk, token, 0, 1),
+            new ReadBlock(block, disk + 1, token, 0, 1),
+            new ReadBlock(block, disk, token, -1, 1),
+            new ReadBlock(block, disk, token, 0, ReadBlocks.MAX_BYTES + 1))) {
+      assertArrayEquals(
+          both, f.client.read(server, List.of(last, first, bad, first)), bad::toString);
+    }
+    assertEquals(
+        ReadBlocks.MAX_READS * SLICE,
+        f.client.read(server, Collections.nCopies(100, first)).length);
   }
 
   @Test

@@ -1,5 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -11,10 +13,12 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Writes and reads blocks over real sockets, checking every checksum on the way. */
@@ -53,6 +57,19 @@ final class TestClient implements AutoCloseable {
         return s;
       }
       at += n;
+    }
+  }
+
+  /** The payload of a batch of reads, which must match the checksums that come with it. */
+  byte[] read(ChunkServer server, List<ChunkRequest.ReadBlock> reads) throws AshlarException {
+    try (RpcReply reply =
+        rpc.call(server.advertised(), new ChunkRequest.ReadBlocks(reads), null, LIMIT)) {
+      byte[] all = ByteBufUtil.getBytes(reply.payload());
+      for (ChunkReply.BlockData data : ((ChunkReply.BlocksData) reply.message()).reads()) {
+        assertArrayEquals(
+            data.crcs(), crcs(ByteBufUtil.getBytes(reply.payload().readSlice(data.length()))));
+      }
+      return all;
     }
   }
 

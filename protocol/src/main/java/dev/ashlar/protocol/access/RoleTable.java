@@ -37,6 +37,7 @@ public final class RoleTable {
         FeatureRequest.GetFeatures.class,
         SecurityRequest.GetRevocations.class,
         ChunkRequest.ReadBlock.class,
+        ChunkRequest.ReadBlocks.class,
         ChunkRequest.StatBlock.class,
         ChunkRequest.GetServerState.class);
     require(

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.BlockLayout;
 import java.util.List;
 
 /** Replies from a chunk server. */
@@ -29,7 +30,16 @@ public sealed interface ChunkReply extends Message {
    * @param crcs CRC32C of each slice of the payload, as the writer computed them
    */
   @Tag(602)
-  record BlockData(long offset, int[] crcs, long blockLength) implements ChunkReply {}
+  record BlockData(long offset, int[] crcs, long blockLength) implements ChunkReply {
+    /** The length of the payload. */
+    public int length() {
+      return (int) Math.min(blockLength - offset, (long) crcs.length * BlockLayout.SLICE_BYTES);
+    }
+  }
+
+  /** The payload is the bytes of these reads, one after the other. */
+  @Tag(3021)
+  record BlocksData(List<BlockData> reads) implements ChunkReply {}
 
   @Tag(603)
   record BlockInfo(long length, int root, int[] crcs, boolean sealed, long epoch)

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import java.util.List;
 
 /** Requests to a chunk server. */
 public sealed interface ChunkRequest extends Message {
@@ -50,6 +51,19 @@ public sealed interface ChunkRequest extends Message {
   @Tag(502)
   record ReadBlock(BlockKey block, long disk, BlockToken token, long offset, int length)
       implements ChunkRequest {}
+
+  /**
+   * Several small reads from one disk, which cost much less together. Answered by {@link
+   * ChunkReply.BlocksData} for as many of the first ones as succeed. The client sends the others
+   * one by one, to learn their errors.
+   */
+  @Tag(3020)
+  record ReadBlocks(List<ReadBlock> reads) implements ChunkRequest {
+    public static final int MAX_READS = 32;
+
+    /** The longest of the reads. */
+    public static final int MAX_BYTES = 64 << 10;
+  }
 
   /** Length and checksums of a block. Answered by {@link ChunkReply.BlockInfo}. */
   @Tag(503)

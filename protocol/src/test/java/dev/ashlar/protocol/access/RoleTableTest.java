@@ -25,7 +25,7 @@ class RoleTableTest {
 
   // Each list states all that an identity may send, independently of the table.
   private static final String ANY =
-      "GetStatus GetFeatures GetRevocations ReportBad ReadBlock StatBlock GetServerState ";
+      "GetStatus GetFeatures GetRevocations ReportBad ReadBlock ReadBlocks StatBlock GetServerState ";
   private static final String READ =
       ANY
           + """

@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
  * @param reserveBytes how much can still be appended once the cluster is full; buffered writes and
  *     the copies of the cleaner must fit into it
  * @param clock monotonic, in nanoseconds
- * @param readers runs the parts of a fragmented read
+ * @param readers unused; kept for programs that were written against 0.3.0
  * @param onBatchFull signals, without blocking, that {@link Volume#writeBehind} has work
  */
 public record VolumeConfig(

@@ -7,16 +7,11 @@ import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
-import org.jspecify.annotations.Nullable;
 
-/** Reads byte ranges of a volume, fetching the extents of a fragmented range in parallel. */
+/** Reads byte ranges of a volume, fetching the extents of a fragmented range together. */
 final class VolumeReader {
-  private static final int MAX_PARALLEL_READS = 16;
+
   private static final byte[] ZEROS = new byte[64 << 10];
 
   private final VolumeState state;
@@ -55,31 +50,33 @@ final class VolumeReader {
   }
 
   private void fetchAll(List<Fragment> fragments) throws AshlarException {
-    AtomicInteger next = new AtomicInteger();
-    AtomicReference<@Nullable AshlarException> failure = new AtomicReference<>();
-    Runnable worker =
-        () -> {
-          try {
-            for (int i = next.getAndIncrement(); i < fragments.size(); i = next.getAndIncrement()) {
-              fetch(fragments.get(i));
-            }
-          } catch (AshlarException e) {
-            failure.set(e);
-            next.set(fragments.size());
-          }
-        };
-    var helpers =
-        new CompletableFuture<?>[Math.clamp(fragments.size() - 1L, 0, MAX_PARALLEL_READS - 1)];
-    Arrays.setAll(helpers, _ -> CompletableFuture.runAsync(worker, state.config.readers()));
-    try {
-      worker.run();
-    } finally {
-      // Every read has its own deadline, and none may write to the target after this call returns.
-      CompletableFuture.allOf(helpers).join();
+    if (fragments.size() == 1) {
+      fetch(fragments.getFirst());
+      return;
     }
-    AshlarException failed = failure.get();
-    if (failed != null) {
-      throw failed;
+    List<Fragment> stored =
+        state.locked(() ->
+            fragments.stream()
+                .filter(part -> !state.tail.read(part.logOffset, part.target.duplicate()))
+                .toList());
+    if (stored.isEmpty()) {
+      return;
+    }
+    try {
+      state.source.read(
+          stored.stream().mapToLong(Fragment::logOffset).toArray(),
+          stored.stream().map(part -> part.target.duplicate()).toArray(ByteBuffer[]::new));
+    } catch (AshlarException e) {
+      Fragment last = stored.getLast();
+      long offset = stored.getFirst().volumeOffset;
+      throw inVolumeTerms(e, offset, last.volumeOffset + last.target.remaining() - offset);
+    }
+    for (Fragment reclaimed :
+        state.locked(() ->
+            stored.stream()
+                .filter(part -> !state.segments.contains(part.logOffset / BLOCK_BYTES))
+                .toList())) {
+      read(reclaimed.volumeOffset, reclaimed.target);
     }
   }
 

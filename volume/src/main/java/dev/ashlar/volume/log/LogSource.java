@@ -12,6 +12,13 @@ public interface LogSource {
   /** Fills {@code target} from a byte offset. Holes read as zeros. */
   void read(long offset, ByteBuffer target) throws AshlarException;
 
+  /** Fills each target from its byte offset. */
+  default void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    for (int i = 0; i < offsets.length; i++) {
+      read(offsets[i], targets[i]);
+    }
+  }
+
   /** The stored byte ranges, without holes, in order. Needed only to recover from a loss. */
   default List<RangeSet.Range> storedRanges() throws AshlarException {
     return RangeSet.of(0, size()).ranges();

@@ -66,6 +66,11 @@ public final class ReadAheadLog implements LogSource {
     log.read(offset, target);
   }
 
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    log.read(offsets, targets);
+  }
+
   private boolean contains(long offset, ByteBuffer target) {
     return offset >= windowStart && offset + target.remaining() <= windowStart + window.limit();
   }

@@ -241,6 +241,14 @@ public final class MutableFile implements WritableFile {
     }
   }
 
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    checkUsable();
+    if (!reader.tryRead(offsets, targets)) {
+      WritableFile.super.read(offsets, targets);
+    }
+  }
+
   private int readLocked(long offset, ByteBuffer target) throws AshlarException {
     checkUsable();
     return reader.tryRead(offset, target).orElseThrow(() -> ReadableFile.released(lease.inode()));

@@ -3,13 +3,14 @@ package dev.ashlar.client.internal.file;
 import dev.ashlar.client.internal.buffer.RangeMap;
 import dev.ashlar.client.internal.buffer.WriteBuffer;
 import dev.ashlar.client.internal.read.ByteRange;
-import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentSource;
 import dev.ashlar.client.internal.read.Ranges;
+import dev.ashlar.client.internal.read.ScatterRead;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalInt;
@@ -55,33 +56,51 @@ final class OverlayReader {
 
   /** The number of bytes read, -1 at the end of the file, or empty if a change interfered. */
   OptionalInt tryRead(long offset, ByteBuffer target) throws AshlarException {
-    ByteBuffer window = target.slice();
-    Read read;
-    synchronized (pending) {
-      long end = Ranges.end(offset, target.remaining(), pending.size());
-      if (suspended) {
-        return OptionalInt.empty();
-      }
-      if (end <= offset) {
-        return OptionalInt.of(target.hasRemaining() ? -1 : 0);
-      }
-      read = new Read(offset, end, pending.copyFromMemory(offset, end, window));
-      valid.add(read);
-    }
-    boolean undisturbed;
-    try {
-      read.fetchMissing(window);
-    } finally {
-      synchronized (pending) {
-        undisturbed = valid.remove(read);
-      }
-    }
-    if (!undisturbed) {
+    int start = target.position();
+    if (!tryRead(new long[] {offset}, new ByteBuffer[] {target})) {
       return OptionalInt.empty();
     }
-    int count = (int) (read.to - offset);
-    target.position(target.position() + count);
-    return OptionalInt.of(count);
+    return OptionalInt.of(
+        target.position() == start && target.hasRemaining() ? -1 : target.position() - start);
+  }
+
+  /** Fills each target up to the end of the file. If a change interfered, advances none of them. */
+  boolean tryRead(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    List<Read> reads = new ArrayList<>();
+    ScatterRead stored = new ScatterRead();
+    synchronized (pending) {
+      for (int i = 0; i < offsets.length; i++) {
+        long from = offsets[i];
+        long to = Math.max(from, Ranges.end(from, targets[i].remaining(), pending.size()));
+        if (suspended) {
+          return false;
+        }
+        ByteBuffer window = targets[i].slice();
+        Read read =
+            new Read(
+                from, to, from == to ? new RangeMap<>() : pending.copyFromMemory(from, to, window));
+        for (Extent part : read.missing.toList()) {
+          stored.add(
+              read, part.offset(), window.slice((int) (part.offset() - from), (int) part.length()));
+        }
+        reads.add(read);
+      }
+      valid.addAll(reads);
+    }
+    boolean undisturbed = true;
+    try {
+      stored.run(services, name);
+    } finally {
+      synchronized (pending) {
+        for (Read read : reads) {
+          undisturbed &= valid.remove(read);
+        }
+      }
+    }
+    for (int i = 0; undisturbed && i < targets.length; i++) {
+      targets[i].position(targets[i].position() + (int) (reads.get(i).to - reads.get(i).from));
+    }
+    return undisturbed;
   }
 
   List<ByteRange> dataRanges(long offset, long length, int limit) throws AshlarException {
@@ -105,7 +124,7 @@ final class OverlayReader {
     return Ranges.Stretch.of(committed.at(offset).clip(offset, limit));
   }
 
-  /** One read. As a source, it shows the bytes that it already copied from memory as holes. */
+  /** One range that is being read, and the source of the parts that were not in memory. */
   private final class Read implements ExtentSource {
     private final long from;
     private final long to;
@@ -115,18 +134,6 @@ final class OverlayReader {
       this.from = from;
       this.to = to;
       this.missing = missing;
-    }
-
-    void fetchMissing(ByteBuffer target) throws AshlarException {
-      if (missing.size() == 0) {
-        return;
-      }
-      try (ContentStream stream = new ContentStream(services, this, name, from, to, to - from)) {
-        for (Extent part : missing.toList()) {
-          stream.skipTo(part.offset());
-          stream.copyTo(target.position((int) (part.offset() - from)), (int) part.length());
-        }
-      }
     }
 
     @Override
@@ -145,11 +152,7 @@ final class OverlayReader {
     }
 
     private Extent locate(long offset, ExtentSource below) throws AshlarException {
-      Extent part = missing.atOrAfter(offset);
-      if (part == null || part.offset() > offset) {
-        return Extent.hole(offset, part == null ? to : part.offset());
-      }
-      long limit = part.end();
+      long limit = to;
       synchronized (pending) {
         PendingChanges.Change change = pending.changeAtOrAfter(offset);
         if (change != null && change.offset() <= offset) {

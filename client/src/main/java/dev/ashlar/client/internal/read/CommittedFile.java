@@ -74,6 +74,18 @@ public final class CommittedFile implements ReadableFile {
   }
 
   @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    try (Shared shared = acquire()) {
+      shared.reader().read(offsets, targets);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.CONFLICT) {
+        throw e;
+      }
+      ReadableFile.super.read(offsets, targets);
+    }
+  }
+
+  @Override
   public List<ByteRange> dataRanges(long offset, long length, int limit) throws AshlarException {
     try (Shared shared = acquire()) {
       return shared.reader().dataRanges(offset, length, limit);

@@ -27,7 +27,10 @@ public final class ContentStream implements AutoCloseable {
   private static final int PIECE_BYTES = PayloadPool.MAX_PIECE_BYTES;
 
   /** Bounds the requests in flight when extents are tiny. */
-  private static final int MAX_SEGMENTS = 48;
+  private static final int MAX_SEGMENTS = 256;
+
+  /** With at most this many segments ahead, each is replaced as soon as it has been read. */
+  private static final int MIN_BURST = 16;
 
   /** The smallest read-ahead; it doubles with each read. */
   private static final long MIN_AHEAD = 256 << 10;
@@ -116,13 +119,18 @@ public final class ContentStream implements AutoCloseable {
     }
   }
 
-  /** Starts the segment at the position, and further ones as read-ahead and memory allow. */
+  /**
+   * Starts the segment at the position, and further ones as read-ahead and memory allow. Many tiny
+   * segments are started in bursts, so that their requests form batches.
+   */
   private void fill(long limit) throws AshlarException {
     long until = position + Math.min(end - position, Math.max(ahead, Math.min(limit, maxAhead)));
-    while (nextStart < until && window.size() < MAX_SEGMENTS) {
-      if (!tryStart(firstStripes(source.at(nextStart).clip(nextStart, end)))) {
-        return;
-      }
+    boolean manyAhead =
+        window.size() > MIN_BURST
+            && (window.size() > MAX_SEGMENTS / 2 || nextStart - position > (until - position) / 2);
+    boolean started = !manyAhead;
+    while (started && nextStart < until && window.size() < MAX_SEGMENTS) {
+      started = tryStart(firstStripes(source.at(nextStart).clip(nextStart, end)));
     }
   }
 
@@ -175,6 +183,7 @@ public final class ContentStream implements AutoCloseable {
       Segment head = window.getFirst();
       RangeRead range = head.range();
       if (range == null) {
+        driver.flush();
         return head;
       }
       driver.await(range);
@@ -219,8 +228,8 @@ public final class ContentStream implements AutoCloseable {
         String.format(
             Locale.ROOT,
             "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %d are readable (%s). %s",
-            extent.offset(),
-            extent.end(),
+            source.fileOffset(extent.offset()),
+            source.fileOffset(extent.offset()) + extent.length(),
             name,
             policy.k(),
             policy.width(),

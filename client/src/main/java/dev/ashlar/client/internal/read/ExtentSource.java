@@ -14,4 +14,9 @@ public interface ExtentSource {
 
   /** Hints that the last answer was readable but seems outdated. Does not block. */
   default void refreshSoon(long offset) {}
+
+  /** The offset in the file, for messages, if this source joins several ranges of it. */
+  default long fileOffset(long offset) {
+    return offset;
+  }
 }

@@ -78,9 +78,10 @@ final class RangeRead {
     return new BlockKey(place.chunk(), place.version(), request.block());
   }
 
-  /** The bytes that are received if no block fails. */
+  /** The bytes that are received if no block fails: whole slices. */
   long memory() {
-    return to - from;
+    return Math.min(roundUp(to), place.storedLength())
+        - from / BlockLayout.SLICE_BYTES * BlockLayout.SLICE_BYTES;
   }
 
   /**

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.read;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -56,5 +57,14 @@ public final class Ranges {
       at = end;
     }
     return found;
+  }
+
+  /** Fails unless each offset has its target. */
+  public static void requirePairs(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    if (offsets.length != targets.length) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "A read has " + offsets.length + " offsets, but " + targets.length + " buffers");
+    }
   }
 }

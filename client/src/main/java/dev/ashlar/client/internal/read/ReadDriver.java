@@ -5,9 +5,12 @@ import dev.ashlar.client.internal.session.Mailbox;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ChunkRequest.ReadBlocks;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -16,13 +19,15 @@ import io.netty.buffer.PooledByteBufAllocator;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes {@link RangeRead}s: sends their requests, verifies the replies, and hedges late
- * requests. Not thread-safe.
+ * Executes {@link RangeRead}s: sends their requests, the small ones in batches, verifies the
+ * replies, and hedges late requests. Not thread-safe.
  */
 final class ReadDriver implements AutoCloseable {
   /** A request this old is hedged even without budget. */
@@ -31,7 +36,11 @@ final class ReadDriver implements AutoCloseable {
   private static final long MIN_WAIT_NS = 1_000_000;
 
   private final ClientServices services;
-  private final Mailbox<BlockRequest> mailbox;
+  private final Mailbox<List<BlockRequest>> mailbox;
+
+  /** Small requests that wait for {@link #flush}, by disk. */
+  private final Map<BlockPlace, List<BlockRequest>> unsent = new LinkedHashMap<>();
+
   private final List<RangeRead> active = new ArrayList<>();
   private final CRC32C crc = new CRC32C();
   private boolean placesMoved;
@@ -41,41 +50,73 @@ final class ReadDriver implements AutoCloseable {
     this.mailbox = new Mailbox<>(services.world());
   }
 
+  /** Starts a read. Its small requests wait for {@link #flush}, to be sent with others. */
   void start(RangeRead range) {
     active.add(range);
     ServerHealth health = services.readHealth();
-    send(range, range.start(services.world().nanoTime(), health::isSuspect, health::claimProbe));
+    send(range.start(services.world().nanoTime(), health::isSuspect, health::claimProbe));
   }
 
-  private void send(RangeRead range, List<BlockRequest> requests) {
+  private void send(List<BlockRequest> requests) {
     for (BlockRequest request : requests) {
       services.hedges().credit();
       services.stats().countRead();
-      ChunkRequest.ReadBlock message =
-          new ChunkRequest.ReadBlock(
-              range.key(request),
-              request.place().disk(),
-              range.place().token(),
-              request.from(),
-              request.length());
-      mailbox.expect(
-          request,
-          services
-              .blocks()
-              .send(request.place().server(), message, null, services.config().blockTimeout()));
+      // A server builds the reply for a range token by itself.
+      if (request.length() > ReadBlocks.MAX_BYTES
+          || request.range().place().token().rights() == BlockToken.READ_RANGES) {
+        sendTogether(List.of(request));
+        continue;
+      }
+      List<BlockRequest> batch = unsent.computeIfAbsent(request.place(), _ -> new ArrayList<>());
+      batch.add(request);
+      if (batch.size() == ReadBlocks.MAX_READS) {
+        unsent.remove(request.place());
+        sendTogether(batch);
+      }
     }
+  }
+
+  /** Sends the waiting requests, one message to each disk. */
+  void flush() {
+    unsent.values().forEach(this::sendTogether);
+    unsent.clear();
+  }
+
+  private void sendTogether(List<BlockRequest> requests) {
+    BlockRequest first = requests.getFirst();
+    ChunkRequest message =
+        requests.size() == 1
+            ? message(first)
+            : new ReadBlocks(requests.stream().map(ReadDriver::message).toList());
+    mailbox.expect(
+        requests,
+        services
+            .blocks()
+            .send(first.place().server(), message, null, services.config().blockTimeout()));
+  }
+
+  private static ChunkRequest.ReadBlock message(BlockRequest request) {
+    RangeRead range = request.range();
+    return new ChunkRequest.ReadBlock(
+        range.key(request),
+        request.place().disk(),
+        range.place().token(),
+        request.from(),
+        request.length());
   }
 
   /** Waits until the read is done or stuck, and advances the other reads meanwhile. */
   void await(RangeRead range) throws AshlarException {
+    flush();
     while (!range.done() && !range.stuck()) {
-      Mailbox.Answer<BlockRequest> answer =
+      Mailbox.Answer<List<BlockRequest>> answer =
           mailbox.poll(Duration.ofNanos(untilLate(services.world().nanoTime())));
       while (answer != null) {
         onReply(answer);
         answer = mailbox.poll();
       }
       hedgeLateRequests(services.world().nanoTime());
+      flush();
     }
     if (range.done()) {
       finished(range);
@@ -140,7 +181,7 @@ final class ReadDriver implements AutoCloseable {
         }
       }
       if (changed) {
-        send(range, range.advance(nowNs, services.readHealth()::isSuspect));
+        send(range.advance(nowNs, services.readHealth()::isSuspect));
       }
     }
   }
@@ -153,23 +194,63 @@ final class ReadDriver implements AutoCloseable {
     return age > FORCED_HEDGE_NS || services.hedges().trySpend();
   }
 
-  private void onReply(Mailbox.Answer<BlockRequest> answer) {
-    BlockRequest request = answer.request();
-    RangeRead range = request.range();
+  private void onReply(Mailbox.Answer<List<BlockRequest>> answer) {
+    List<BlockRequest> requests = answer.request();
     RpcReply reply = answer.reply();
-    String server = request.place().server();
+    AshlarException error = answer.error();
     if (reply != null) {
-      services.readHealth().recordLatency(server, answer.tookNs());
-      if (range.closed() || range.done()) {
-        reply.close();
-        return;
+      services.readHealth().recordLatency(requests.getFirst().place().server(), answer.tookNs());
+    }
+    boolean silent =
+        error != null
+            && (error.code() == ErrorCode.UNAVAILABLE || error.code() == ErrorCode.TIMEOUT);
+    if (requests.size() == 1 || silent) {
+      requests.forEach(request -> onOutcome(request, reply, error));
+      return;
+    }
+    // An older server refuses a batch, and any server ends one before the first read that fails.
+    for (BlockRequest request :
+        requests.subList(reply == null ? 0 : split(requests, reply), requests.size())) {
+      if (!request.range().closed() && !request.range().done()) {
+        sendTogether(List.of(request));
       }
-      accept(request, reply);
+    }
+  }
+
+  /** Gives the leading requests of a batch their parts of its reply, and returns their number. */
+  private int split(List<BlockRequest> requests, RpcReply reply) {
+    try (reply) {
+      int served = 0;
+      if (reply.message() instanceof ChunkReply.BlocksData batch) {
+        for (ChunkReply.BlockData data : batch.reads()) {
+          if (served == requests.size()
+              || data.length() < 0
+              || data.length() > reply.payload().readableBytes()) {
+            break;
+          }
+          onOutcome(
+              requests.get(served++),
+              new RpcReply(data, reply.payload().readRetainedSlice(data.length())),
+              null);
+        }
+      }
+      return served;
+    }
+  }
+
+  private void onOutcome(
+      BlockRequest request, @Nullable RpcReply reply, @Nullable AshlarException error) {
+    RangeRead range = request.range();
+    if (reply == null) {
+      onFailure(request, error);
+    } else if (range.closed() || range.done()) {
+      reply.close();
+      return;
     } else {
-      onFailure(request, answer.error());
+      accept(request, reply);
     }
     if (!range.closed()) {
-      send(range, range.advance(services.world().nanoTime(), services.readHealth()::isSuspect));
+      send(range.advance(services.world().nanoTime(), services.readHealth()::isSuspect));
     }
   }
 

@@ -15,6 +15,12 @@ public interface ReadableFile extends AutoCloseable {
 
   int read(long offset, ByteBuffer target) throws AshlarException;
 
+  default void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    for (int i = 0; i < offsets.length; i++) {
+      var _ = read(offsets[i], targets[i]);
+    }
+  }
+
   List<ByteRange> dataRanges(long offset, long length, int limit) throws AshlarException;
 
   /** Publishes the changes made through this handle, if any. */

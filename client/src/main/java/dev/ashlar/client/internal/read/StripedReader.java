@@ -141,6 +141,21 @@ public final class StripedReader implements AutoCloseable {
     return count;
   }
 
+  /** Fills each target up to the end of the file. After a failure, none has advanced. */
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    ScatterRead all = new ScatterRead();
+    int[] counts = new int[offsets.length];
+    for (int i = 0; i < offsets.length; i++) {
+      checkRange(offsets[i]);
+      counts[i] = Math.clamp(size() - offsets[i], 0, targets[i].remaining());
+      all.add(extents, offsets[i], targets[i].slice(targets[i].position(), counts[i]));
+    }
+    all.run(services, name);
+    for (int i = 0; i < targets.length; i++) {
+      targets[i].position(targets[i].position() + counts[i]);
+    }
+  }
+
   /** Reads from the read-ahead stream, unless it is busy or the last read ended elsewhere. */
   private boolean tryContinue(long offset, int count, ByteBuffer target) throws AshlarException {
     if (!sequential.tryLock()) {
