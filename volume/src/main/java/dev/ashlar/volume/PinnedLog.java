@@ -55,7 +55,7 @@ final class PinnedLog implements LogSource, AutoCloseable {
       throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
     }
     try {
-      var _ = reader.read(offset, target);
+      reader.read(new long[] {offset}, new ByteBuffer[] {target}); // this form does not read ahead
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.DATA_LOST) {
         damaged = true;
@@ -80,6 +80,10 @@ final class PinnedLog implements LogSource, AutoCloseable {
         throw e;
       }
       damaged = true;
+      if (offsets.length == 1) {
+        losses.noteFailure(offsets[0], offsets[0] + targets[0].remaining());
+        throw e;
+      }
     }
     for (int i = 0; i < offsets.length; i++) {
       if (targets[i].hasRemaining()) {

@@ -397,6 +397,7 @@ public final class Volume implements BlockDevice {
 
   /** Releases memory that an idle volume does not need. */
   public void releaseMemory() throws AshlarException {
+    state.prefetcher.releaseIfIdle();
     state.change(() -> {
       state.tail.releaseSpareBuffers();
       if (writePath != null) {

@@ -14,11 +14,12 @@ import java.util.function.LongSupplier;
  * @param batchBlocks the largest payload of a batch
  * @param pageRows the maximum number of rows in a map page
  * @param replayBatches batches after which a checkpoint is due, which bounds the time to attach
- * @param memoryBytes for buffered writes and cached map pages; may change while the volume is open
+ * @param memoryBytes for buffered writes and cached map pages, and an eighth more for read-ahead;
+ *     may change while the volume is open
  * @param reserveBytes how much can still be appended once the cluster is full; buffered writes and
  *     the copies of the cleaner must fit into it
  * @param clock monotonic, in nanoseconds
- * @param readers unused; kept for programs that were written against 0.3.0
+ * @param readers runs the read-ahead
  * @param onBatchFull signals, without blocking, that {@link Volume#writeBehind} has work
  */
 public record VolumeConfig(

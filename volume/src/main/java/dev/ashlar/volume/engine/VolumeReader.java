@@ -50,45 +50,41 @@ final class VolumeReader {
   }
 
   private void fetchAll(List<Fragment> fragments) throws AshlarException {
-    if (fragments.size() == 1) {
-      fetch(fragments.getFirst());
-      return;
-    }
     List<Fragment> stored =
         state.locked(() ->
             fragments.stream()
-                .filter(part -> !state.tail.read(part.logOffset, part.target.duplicate()))
+                .filter(part -> !state.tail.read(part.logOffset, part.target))
                 .toList());
-    if (stored.isEmpty()) {
-      return;
+    List<Fragment> missing = new ArrayList<>();
+    for (Fragment part : stored) {
+      long next = state.prefetcher.read(part.logOffset, part.target);
+      if (part.target.hasRemaining()) {
+        missing.add(
+            new Fragment(part.volumeOffset + next - part.logOffset, next, part.target.slice()));
+      }
     }
-    try {
-      state.source.read(
-          stored.stream().mapToLong(Fragment::logOffset).toArray(),
-          stored.stream().map(part -> part.target.duplicate()).toArray(ByteBuffer[]::new));
-    } catch (AshlarException e) {
-      Fragment last = stored.getLast();
-      long offset = stored.getFirst().volumeOffset;
-      throw inVolumeTerms(e, offset, last.volumeOffset + last.target.remaining() - offset);
+    if (!missing.isEmpty()) {
+      fetch(missing);
     }
     for (Fragment reclaimed :
         state.locked(() ->
             stored.stream()
                 .filter(part -> !state.segments.contains(part.logOffset / BLOCK_BYTES))
                 .toList())) {
-      read(reclaimed.volumeOffset, reclaimed.target);
+      read(reclaimed.volumeOffset, reclaimed.target.rewind());
     }
   }
 
-  private void fetch(Fragment fragment) throws AshlarException {
+  private void fetch(List<Fragment> fragments) throws AshlarException {
+    long offset = fragments.getFirst().volumeOffset;
+    long end = fragments.getLast().volumeOffset + fragments.getLast().target.remaining();
     try {
-      if (state.locked(() -> state.readLog(fragment.logOffset, fragment.target.duplicate()))) {
-        return;
-      }
+      state.source.read(
+          fragments.stream().mapToLong(Fragment::logOffset).toArray(),
+          fragments.stream().map(Fragment::target).toArray(ByteBuffer[]::new));
     } catch (AshlarException e) {
-      throw inVolumeTerms(e, fragment.volumeOffset, fragment.target.remaining());
+      throw inVolumeTerms(e, offset, end - offset);
     }
-    read(fragment.volumeOffset, fragment.target);
   }
 
   /** Restates an error about unreadable bytes of the log for the range of the volume. */

@@ -30,6 +30,7 @@ final class VolumeState {
   final BlockMap map;
   final LogTail tail;
   final SpaceEstimate space;
+  final Prefetcher prefetcher;
 
   /** Whether no client uses the volume, so that cleaning competes with nothing. */
   volatile boolean detached;
@@ -43,6 +44,7 @@ final class VolumeState {
   VolumeState(LogSource source, VolumeConfig config, int segmentBlocks) {
     this.source = source;
     this.config = config;
+    prefetcher = new Prefetcher(source, config);
     segments = new SegmentTable(segmentBlocks);
     space = new SpaceEstimate(segments, config.reserveBytes());
     segmentFill =

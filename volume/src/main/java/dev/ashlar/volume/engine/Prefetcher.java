@@ -1,0 +1,203 @@
+package dev.ashlar.volume.engine;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.LogSource;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the log ahead of a sequential reader, in large windows. The reader may skip footers, and
+ * its concurrent requests may arrive out of order. Positions in the log are never rewritten, so a
+ * window cannot become stale; like any read, it may show a punched segment as zeros. Thread-safe.
+ */
+final class Prefetcher {
+  private static final int MAX_WINDOWS = 5;
+  private static final int WINDOWS_AHEAD = 2;
+  private static final int MAX_WINDOW_BYTES = 4 << 20;
+  private static final int MIN_WINDOW_BYTES = 256 << 10;
+
+  /** The windows take at most this fraction of the volume's memory. */
+  private static final int MEMORY_DIVISOR = 8;
+
+  /** A read this close to the furthest one belongs to the same run. */
+  private static final long NEAR_BYTES = 16 << 20;
+
+  /** Read-ahead starts once a run has read so much more than it skipped. */
+  private static final long MIN_CREDIT_BYTES = 1 << 20;
+
+  /** A failed window has made its readers wait in vain, so read-ahead pauses. */
+  private static final long PAUSE_NS = 30_000_000_000L;
+
+  private static final class Window {
+    final long start;
+    final ByteBuffer bytes;
+    final CompletableFuture<Boolean> loaded = new CompletableFuture<>();
+    int readers;
+
+    Window(long start, ByteBuffer bytes) {
+      this.start = start;
+      this.bytes = bytes;
+    }
+  }
+
+  private final LogSource log;
+  private final VolumeConfig config;
+  private final NavigableMap<Long, Window> windows = new TreeMap<>();
+  private int windowBytes;
+
+  /** The end of the furthest read of the current run. */
+  private long frontier;
+
+  /**
+   * The bytes that the run has read, less half of those that it skipped and those read elsewhere.
+   */
+  private long credit;
+
+  private long idleFrontier;
+  private @Nullable Long failedNs;
+
+  Prefetcher(LogSource log, VolumeConfig config) {
+    this.log = log;
+    this.config = config;
+  }
+
+  /**
+   * Notes a read of committed bytes, and fills as much of {@code target} as was read ahead.
+   *
+   * @return the offset of the first byte that is still to be read
+   */
+  long read(long offset, ByteBuffer target) {
+    for (Window window : plan(offset, target.remaining())) {
+      try {
+        config.readers().execute(() -> load(window));
+      } catch (RuntimeException | OutOfMemoryError e) { // no thread could be started
+        window.loaded.complete(false);
+      }
+    }
+    long at = offset;
+    for (Window window = acquire(at, target); window != null; window = acquire(at, target)) {
+      try {
+        if (!window.loaded.join()) {
+          break;
+        } // the load has a deadline
+        int count = (int) Math.min(target.remaining(), window.start + window.bytes.limit() - at);
+        target.put(window.bytes.slice((int) (at - window.start), count));
+        at += count;
+      } finally {
+        release(window);
+      }
+    }
+    return at;
+  }
+
+  /** Returns the windows that must be loaded because of a read. */
+  private synchronized List<Window> plan(long offset, int length) {
+    if (!extendsRun(offset, length)
+        || (failedNs != null && config.clock().getAsLong() - failedNs < PAUSE_NS)) {
+      return List.of();
+    }
+    int size =
+        (int)
+            Math.min(
+                MAX_WINDOW_BYTES,
+                Long.highestOneBit(
+                    config.memoryBytes().getAsLong() / MEMORY_DIVISOR / MAX_WINDOWS));
+    if (size != windowBytes) {
+      windows.clear();
+      windowBytes = size;
+    }
+    List<Window> added = new ArrayList<>();
+    for (int i = 0; size >= MIN_WINDOW_BYTES && i < WINDOWS_AHEAD; i++) {
+      long start = (Math.ceilDiv(frontier, size) + i) * size;
+      long bytes = Math.min(size, log.size() - start);
+      ByteBuffer buffer = bytes <= 0 || windows.containsKey(start) ? null : freeBuffer();
+      if (buffer != null) {
+        Window window = new Window(start, buffer.clear().limit((int) bytes));
+        windows.put(start, window);
+        added.add(window);
+      }
+    }
+    return added;
+  }
+
+  /** Updates the run, and returns whether this read has advanced a sequential one. */
+  private boolean extendsRun(long offset, int length) {
+    long end = offset + length;
+    if (Math.abs(offset - frontier) > NEAR_BYTES) {
+      credit -= length;
+      if (credit <= 0) {
+        credit = 0;
+        frontier = end;
+      }
+      return false;
+    }
+    boolean advances = end > frontier;
+    credit = Math.clamp(credit + length - Math.max(0, offset - frontier) / 2, 0, NEAR_BYTES);
+    frontier = Math.max(frontier, end);
+    return advances && credit >= MIN_CREDIT_BYTES;
+  }
+
+  /** A new buffer, or that of the unused window furthest from the run; null if all are needed. */
+  private @Nullable ByteBuffer freeBuffer() {
+    if (windows.size() < MAX_WINDOWS) {
+      return ByteBuffer.allocate(windowBytes);
+    }
+    return windows.values().stream()
+        .filter(window -> window.readers == 0 && window.loaded.isDone())
+        .filter(window ->
+            window.start + windowBytes < frontier
+                || window.start > frontier + (long) WINDOWS_AHEAD * windowBytes)
+        .max(Comparator.comparingLong(window -> Math.abs(window.start - frontier)))
+        .map(window -> {
+          windows.remove(window.start);
+          return window.bytes;
+        })
+        .orElse(null);
+  }
+
+  private void load(Window window) {
+    try {
+      log.read(window.start, window.bytes.duplicate());
+      window.loaded.complete(true);
+    } catch (AshlarException e) {
+      pause(window); // the reader that needs the damaged bytes gets the error itself
+    } finally {
+      window.loaded.complete(false);
+    }
+  }
+
+  private synchronized void pause(Window failed) {
+    failedNs = config.clock().getAsLong();
+    windows.remove(failed.start, failed);
+  }
+
+  private synchronized @Nullable Window acquire(long offset, ByteBuffer target) {
+    Map.Entry<Long, Window> found = windows.floorEntry(offset);
+    if (!target.hasRemaining()
+        || found == null
+        || offset >= found.getKey() + found.getValue().bytes.limit()) {
+      return null;
+    }
+    found.getValue().readers++;
+    return found.getValue();
+  }
+
+  private synchronized void release(Window window) {
+    window.readers--;
+  }
+
+  /** Frees the windows unless a run has advanced since the last call. */
+  synchronized void releaseIfIdle() {
+    if (frontier == idleFrontier) {
+      windows.clear();
+    }
+    idleFrontier = frontier;
+  }
+}

@@ -1,0 +1,100 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.nio.ByteBuffer;
+import java.util.SplittableRandom;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+final class ReadAheadTest {
+  private static final int MIB = 1 << 20;
+  private static final int SIZE = 40 * MIB;
+  private static final int READ_BYTES = 64 << 10;
+
+  private final byte[] model = new byte[SIZE];
+  private final SplittableRandom random = new SplittableRandom(1);
+  private final MemoryLog log = new MemoryLog();
+  private final AtomicInteger reads = new AtomicInteger();
+  private final AtomicInteger windows = new AtomicInteger();
+  private Volume volume;
+
+  @BeforeEach
+  void fill() throws AshlarException {
+    Executor counted =
+        task -> {
+          windows.incrementAndGet();
+          task.run();
+        };
+    VolumeConfig config =
+        new VolumeConfig(
+            2048, 256, 512, 1024, () -> 40 * MIB, 1L << 40, () -> 0, counted, () -> {});
+    volume = Volume.create(log, SIZE, config);
+    write(0, SIZE);
+    log.hook = operation -> reads.addAndGet(operation.equals("read") ? 1 : 0);
+  }
+
+  private void write(int offset, int length) throws AshlarException {
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    System.arraycopy(bytes, 0, model, offset, length);
+    volume.write(offset, ByteBuffer.wrap(bytes));
+    volume.flush();
+  }
+
+  private void check(int offset) throws AshlarException {
+    ByteBuffer read = ByteBuffer.allocate(READ_BYTES);
+    volume.read(offset, read);
+    assertEquals(ByteBuffer.wrap(model, offset, READ_BYTES), read, "at " + offset);
+  }
+
+  @Test
+  void aSequentialReaderIsServedFromFewLargeReadsEvenOutOfOrder() throws AshlarException {
+    for (int i = 0; i < SIZE / READ_BYTES; i++) {
+      check((i ^ 3) * READ_BYTES);
+    }
+    assertTrue(reads.get() < SIZE / READ_BYTES / 5, reads + " reads");
+  }
+
+  @Test
+  void smallRandomReadsStartNoReadAhead() throws AshlarException {
+    for (int i = 0; i < 5_000; i++) {
+      volume.read(
+          random.nextInt(SIZE / BLOCK_BYTES) * (long) BLOCK_BYTES,
+          ByteBuffer.allocate(BLOCK_BYTES));
+    }
+    assertTrue(windows.get() <= 5, windows + " windows");
+  }
+
+  @Test
+  void writesAndCleaningJustAheadOfTheReaderAreSeen() throws AshlarException {
+    for (int offset = 0; offset < SIZE - MIB; offset += READ_BYTES) {
+      write(offset + random.nextInt(MIB / 2), 1 + random.nextInt(BLOCK_BYTES));
+      volume.clean(true);
+      check(offset);
+    }
+    assertTrue(windows.get() > 5, windows + " windows");
+  }
+
+  @Test
+  void lostBytesAheadFailOnlyTheReadThatNeedsThem() throws AshlarException {
+    long position = 6 * MIB / BLOCK_BYTES;
+    log.lost.add(position, position + 1);
+    int failed = 0;
+    for (int offset = 0; offset < 10 * MIB; offset += READ_BYTES) {
+      try {
+        check(offset);
+      } catch (AshlarException e) {
+        assertEquals(ErrorCode.DATA_LOST, e.code());
+        failed++;
+      }
+    }
+    assertEquals(1, failed);
+  }
+}
