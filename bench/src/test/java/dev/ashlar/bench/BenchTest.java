@@ -34,7 +34,7 @@ final class BenchTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void scaleCaseRuns(@TempDir Path dir) throws Exception {
     measure(dir, "scale", "--seconds", "1");
   }

@@ -148,6 +148,7 @@ class ManyWatchersTest {
   }
 
   @Test
+  @Tag("slow")
   void watchersOfTheWholeTreeGetEveryChangeInBatches() throws Exception {
     assertEquals(
         List.of(CHANGES + 1),

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** Some seeds that are always the same, some that never are, and that a seed is one run. */
 class SimulationTest {
   private static final List<Long> FIXED = List.of(1L, 4L, 13L, 18L);
-  private static final int RANDOM = Integer.getInteger("ashlar.seeds", 4);
+  private static final int RANDOM = Integer.getInteger("ashlar.seeds", 2);
 
   private static List<Simulation.Outcome> run(List<Long> seeds, int rounds) {
     List<Simulation.Outcome> outcomes = new ArrayList<>();

@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -38,6 +39,7 @@ final class FsckMemoryTest {
   private static final int LOST_EVERY = 4;
 
   @Test
+  @Tag("slow")
   void blocksAndLossesNeedNotFitInTheHeap(@TempDir Path dir) throws Exception {
     Path json = dir.resolve("report.json");
     Path errors = dir.resolve("errors");
