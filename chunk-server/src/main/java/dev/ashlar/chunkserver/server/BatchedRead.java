@@ -71,6 +71,7 @@ final class BatchedRead {
           served.add(data != null ? data : copy(read, payload));
         }
       } catch (IOException e) {
+        // Drop the partial read. The client gets this error when it sends the read by itself.
         payload.writerIndex(served.stream().mapToInt(BlockData::length).sum());
       }
       request.reply(new ChunkReply.BlocksData(served), payload.retain());

@@ -41,8 +41,7 @@ final class ContentVerifier {
         use.path() + ", chunk " + use.index(),
         () -> {
           verify(use, chunk);
-          // Report the expected amount, even if the chunk has changed or was deleted since the
-          // scan.
+          // Report the expected amount, even if the chunk was changed or deleted meanwhile.
           progress.bytes(chunk.storedLength());
         });
   }

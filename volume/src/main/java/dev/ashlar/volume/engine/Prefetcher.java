@@ -84,9 +84,10 @@ final class Prefetcher {
     long at = offset;
     for (Window window = acquire(at, target); window != null; window = acquire(at, target)) {
       try {
+        // The wait is bounded by the deadline of the read that loads the window.
         if (!window.loaded.join()) {
           break;
-        } // the load has a deadline
+        }
         int count = (int) Math.min(target.remaining(), window.start + window.bytes.limit() - at);
         target.put(window.bytes.slice((int) (at - window.start), count));
         at += count;

@@ -193,8 +193,7 @@ public final class SmallFileCommitter {
     expected = 1;
     leading = waiting.peek();
     concurrent = waiting.size();
-    // Allocated first, because a file that was dequeued and could not be added would never
-    // complete.
+    // Allocated first: a file that was dequeued but could not be added would never complete.
     List<SmallFile> batch = new ArrayList<>(waiting.size());
     long bytes = 0;
     long weight = 0;
