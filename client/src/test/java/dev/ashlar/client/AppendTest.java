@@ -352,6 +352,27 @@ class AppendTest {
     }
   }
 
+  @Test
+  void aReadOfSeveralRangesShowsOneVersion() throws Exception {
+    try (FakeCluster cluster = FakeCluster.withoutExtents(2, Policy.parse("mirror-2-16k-64k"));
+        AshlarFileSystem fs = cluster.connect()) {
+      byte[] before = FakeCluster.bytes(1, 1000);
+      byte[] more = FakeCluster.bytes(2, 1000);
+      long inode = FakeCluster.put(fs, "f", before).inode();
+      FileHandle reading = fs.open(inode, OpenMode.READ);
+      FileHandle appending = fs.open(inode, OpenMode.APPEND);
+      fs.append(appending, ByteBuffer.wrap(more));
+      fs.release(appending);
+      cluster.servers.forEach(AppendTest::dropOldVersions);
+
+      ByteBuffer[] targets = {ByteBuffer.allocate(1000), ByteBuffer.allocate(2000)};
+      fs.read(reading, new long[] {1000, 0}, targets);
+      assertArrayEquals(join(before, more), targets[1].array());
+      assertArrayEquals(more, targets[0].array());
+      fs.release(reading);
+    }
+  }
+
   private static void dropOldVersions(FakeChunkServer server) {
     List<BlockKey> keys = server.keys();
     keys.stream()

@@ -77,11 +77,15 @@ public final class CommittedFile implements ReadableFile {
   public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
     try (Shared shared = acquire()) {
       shared.reader().read(offsets, targets);
+      return;
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.CONFLICT) {
         throw e;
       }
-      ReadableFile.super.read(offsets, targets);
+    }
+    dropVersion(); // it is gone, so all ranges are read again from the current one
+    try (Shared shared = acquire()) {
+      shared.reader().read(offsets, targets);
     }
   }
 
