@@ -34,8 +34,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <argLine/> <!-- must exist: surefire reads it late, JaCoCo may set it -->
-    <!-- Vector API; foreign functions (Netty's cleaners, LMDB); lmdbjava reaches into java.nio buffers. bin/ashlar passes the same. -->
-    <jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.flags>
+    <!-- Loading the Vector API on demand; foreign functions (Netty's cleaners, LMDB); lmdbjava reaches into java.nio buffers. bin/ashlar passes the same. -->
+    <jvm.flags>--add-exports=java.base/jdk.internal.module=ALL-UNNAMED --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.flags>
     <excluded.groups>slow,extended</excluded.groups>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>

@@ -40,8 +40,11 @@ import org.openjdk.jmh.annotations.Warmup;
 @Warmup(iterations = 3, time = 300, timeUnit = TimeUnit.MILLISECONDS)
 @Measurement(iterations = 7, time = 300, timeUnit = TimeUnit.MILLISECONDS)
 @Fork(
-    value = 1,
-    jvmArgsAppend = {"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED"})
+    value = 3,
+    jvmArgsAppend = {
+      "--add-exports=java.base/jdk.internal.module=ALL-UNNAMED",
+      "--enable-native-access=ALL-UNNAMED"
+    })
 @SuppressWarnings("NullAway.Init") // JMH calls setUp first
 public class CodecBenchmark {
   /** JMH counters for the data coded and the CPU time used. */

@@ -75,7 +75,7 @@ public record Terminal(
 
   /** The current width of standard error: the terminal's own, else $COLUMNS, else 80. */
   public int columns() {
-    int columns = Libc.terminalColumns(Integer.getInteger("ashlar.stderr", STANDARD_ERROR));
+    int columns = Libc.terminalColumns(STANDARD_ERROR);
     if (columns > 0) {
       return columns;
     }

@@ -28,9 +28,10 @@ import org.jspecify.annotations.Nullable;
  * another thread.
  *
  * <p><b>Speed.</b> Work starts on plain loops that C2 vectorizes. With {@code
- * --add-modules=jdk.incubator.vector}, encoding and each loss pattern move to faster code once a
- * background thread has compiled and checked it: after {@link #warmUp}, or after 2 GiB of input.
- * The system property {@value Kernels#PROPERTY} forces one kernel.
+ * --add-modules=jdk.incubator.vector} or {@code
+ * --add-exports=java.base/jdk.internal.module=ALL-UNNAMED}, encoding and each loss pattern move to
+ * faster code once a background thread has compiled and checked it: after {@link #warmUp}, or after
+ * 2 GiB of input. The system property {@value Kernels#PROPERTY} forces one kernel.
  */
 public final class ErasureCode {
   /** The maximum number of shards in a code, data and parity together. */

@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import jdk.incubator.vector.ByteVector;
+import org.jspecify.annotations.Nullable;
 
 /** Detects the kernels that this JVM and CPU support, and selects one. */
 final class Kernels {
@@ -22,7 +23,6 @@ final class Kernels {
    */
   static final String PROPERTY = "ashlar.erasure.kernel";
 
-  private static final String MODULE = "jdk.incubator.vector";
   private static final Kernel SCALAR = new ArrayKernel();
 
   private Kernels() {}
@@ -59,13 +59,13 @@ final class Kernels {
             + "' is not available: use one of "
             + names
             + ". Vector kernels need --add-modules="
-            + MODULE);
+            + VectorModule.NAME);
   }
 
   /** The vector kernels for this CPU, the fastest last. */
   static List<Kernel> vectorKernels() {
     List<Kernel> kernels = new ArrayList<>();
-    if (ModuleLayer.boot().findModule(MODULE).isPresent()) {
+    if (VectorModule.load()) {
       for (int bits = 128; bits <= Math.min(512, Longest.VECTOR_BITS); bits *= 2) {
         kernels.add(new HornerKernel(bits));
       }
@@ -90,13 +90,39 @@ final class Kernels {
     static final int VECTOR_BITS = ByteVector.SPECIES_PREFERRED.vectorBitSize();
   }
 
+  /** The fastest vector kernel. Its first use loads the Vector API. */
+  private static final class Fastest implements Kernel {
+    private @Nullable Kernel kernel;
+
+    private synchronized Kernel get() {
+      if (kernel == null) {
+        List<Kernel> kernels = vectorKernels();
+        if (kernels.isEmpty()) {
+          throw new IllegalStateException(
+              "This Java runtime has no usable module " + VectorModule.NAME);
+        }
+        kernel = kernels.getLast();
+      }
+      return kernel;
+    }
+
+    @Override
+    public String name() {
+      return get().name();
+    }
+
+    @Override
+    public Transform compile(Product product) {
+      return get().compile(product);
+    }
+  }
+
   /** One for the process, so that all codes share a warm-up thread. */
   private static final class Automatic {
     static final Kernel KERNEL = choose();
 
     private static Kernel choose() {
-      List<Kernel> kernels = vectorKernels();
-      if (kernels.isEmpty()) {
+      if (!VectorModule.isPermitted()) {
         return SCALAR;
       }
       // A product that finds the queue full stays on the array kernel.
@@ -110,7 +136,7 @@ final class Kernels {
               Thread.ofPlatform().name("erasure-warm-up").daemon().factory(),
               new ThreadPoolExecutor.DiscardPolicy());
       return new TieredKernel(
-          kernels.getLast(),
+          new Fastest(),
           background,
           (product, vector) -> SpeedTest.accepts(product, vector, SpeedTest.LIMIT_NANOS));
     }

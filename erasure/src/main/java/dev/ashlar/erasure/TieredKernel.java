@@ -71,10 +71,7 @@ record TieredKernel(Kernel vector, Executor background, BiPredicate<Product, Tra
         }
       } catch (RuntimeException | LinkageError e) {
         System.getLogger(TieredKernel.class.getName())
-            .log(
-                System.Logger.Level.WARNING,
-                "The erasure kernel " + name() + " cannot be used here",
-                e);
+            .log(System.Logger.Level.WARNING, "Erasure coding stays on its slower loops", e);
       }
     }
   }

@@ -128,9 +128,10 @@ class WarmUpTest {
     assumeTrue(Files.isReadable(processor));
     boolean vbmi =
         Files.readString(processor, StandardCharsets.ISO_8859_1).contains(" avx512vbmi ");
+    String preferred = Kernels.preferred().name(); // loads the Vector API
     String expected =
         vbmi ? "auto(six-bit)" : "auto(vector" + ByteVector.SPECIES_PREFERRED.vectorBitSize() + ")";
-    assertEquals(expected, Kernels.preferred().name());
+    assertEquals(expected, preferred);
   }
 
   @Test

@@ -25,7 +25,6 @@ import dev.ashlar.volume.cli.VolumeLossLocator;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
-import java.lang.reflect.Constructor;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,7 +53,8 @@ public final class Main {
   /** Sets up Netty, logging and the standard streams of this process. */
   static Terminal initializeProcess() {
     NettyDefaults.apply();
-    PrintStream err = standardError();
+    PrintStream err =
+        new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
     System.setErr(err);
     Logs.ofCommand("1".equals(System.getenv("ASHLAR_DEBUG")));
     return Terminal.ofProcess(
@@ -96,25 +96,5 @@ public final class Main {
                 new SecurityCommand())));
     sections.add(new Program.Section("Test Ashlar itself", ToolCommand.ALL));
     return new Program(sections, terminal, ProgramInfo.VERSION);
-  }
-
-  /**
-   * Returns the real standard error. The start script filters the JVM's own messages and keeps the
-   * original descriptor open as {@code ashlar.stderr}. Reopening it by path would give a separate
-   * file position and overwrite other output.
-   */
-  private static PrintStream standardError() {
-    FileDescriptor target = FileDescriptor.err;
-    Integer number = Integer.getInteger("ashlar.stderr");
-    if (number != null) {
-      try {
-        Constructor<FileDescriptor> open = FileDescriptor.class.getDeclaredConstructor(int.class);
-        open.setAccessible(true); // the start script opens java.io for this
-        target = open.newInstance(number);
-      } catch (ReflectiveOperationException | RuntimeException e) {
-        target = FileDescriptor.err; // the filtered stream works too, with a short delay
-      }
-    }
-    return new PrintStream(new FileOutputStream(target), true, StandardCharsets.UTF_8);
   }
 }

@@ -1,7 +1,6 @@
 package dev.ashlar.launcher.mapping;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.launcher.process.BackgroundProcess;
 import dev.ashlar.launcher.process.JavaCommand;
 import dev.ashlar.volume.nbd.OpenExport;
 import java.io.BufferedReader;
@@ -96,10 +95,8 @@ final class MappingGateway {
   private void copyLog(Process process) {
     try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
       for (String line = output.readLine(); line != null; line = output.readLine()) {
-        if (!line.startsWith(BackgroundProcess.INCUBATOR_WARNING)) {
-          LOG.info("Gateway {}: {}", process.pid(), line);
-          lastLine = line;
-        }
+        LOG.info("Gateway {}: {}", process.pid(), line);
+        lastLine = line;
       }
     } catch (IOException e) {
       LOG.debug("The gateway's output ended: {}", e.getMessage());

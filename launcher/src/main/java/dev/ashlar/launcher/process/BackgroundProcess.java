@@ -12,7 +12,6 @@ import org.jspecify.annotations.NullMarked;
 /** Starts a mount or a mapping in a process that outlives the command. */
 @NullMarked
 public final class BackgroundProcess {
-  public static final String INCUBATOR_WARNING = "WARNING: Using incubator modules";
 
   private BackgroundProcess() {}
 
@@ -34,9 +33,7 @@ public final class BackgroundProcess {
           terminal.out().println(line);
           return ExitCode.GOOD;
         }
-        if (!line.startsWith(INCUBATOR_WARNING)) {
-          terminal.err().println(line);
-        }
+        terminal.err().println(line);
       }
     }
     return Math.max(ExitCode.FAILED, process.waitFor());

@@ -5,12 +5,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /** Builds the JVM command lines with which Ashlar starts its own processes. */
 public final class JavaCommand {
-  /** The parent pom's jvm.flags, without the Vector API; bin/ashlar has them too. */
+  /** The parent pom's jvm.flags; bin/ashlar has them too. */
   static final List<String> FLAGS =
       List.of(
+          "--add-exports=java.base/jdk.internal.module=ALL-UNNAMED",
           "--enable-native-access=ALL-UNNAMED",
           "--sun-misc-unsafe-memory-access=allow",
           "--add-opens=java.base/java.nio=ALL-UNNAMED",
@@ -41,13 +43,14 @@ public final class JavaCommand {
   private static final String LAUNCHER_JAR = "ashlar.launcher";
 
   /**
-   * C2 waits 200 times as long as usual, except with the codec's loops, which it vectorizes. The
-   * start script has the same flags for transfers.
+   * C2 waits 200 times as long as usual, except with the codec's kernels, which need it. The start
+   * script has the same flags for transfers.
    */
   static final List<String> LATE_C2 =
       List.of(
           "-XX:CompileCommand=quiet",
           "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.Row*::*,0.005",
+          "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.GeneratedPass*::*,0.005",
           "-XX:-C1UpdateMethodData", // C1 code runs for long, so it must not pay for profiling
           "-XX:Tier3InvokeNotifyFreqLog=17", // nor for frequent checks of the thresholds
           "-XX:Tier3BackedgeNotifyFreqLog=20",
@@ -55,6 +58,13 @@ public final class JavaCommand {
           "-XX:Tier4MinInvocationThreshold=120000",
           "-XX:Tier4CompileThreshold=3000000",
           "-XX:Tier4BackEdgeThreshold=1000000000");
+
+  /**
+   * C2 spends most of its time on inlined code. Less inlining gives equally fast code. The start
+   * script has these too.
+   */
+  static final List<String> LESS_INLINING =
+      List.of("-XX:InlineSmallCode=1000", "-XX:FreqInlineSize=100");
 
   /** Initial old generation in MiB. The JVM exits if the AOT cache's objects do not fit. */
   private static final int CACHED_OBJECTS = 16;
@@ -66,10 +76,10 @@ public final class JavaCommand {
    * for each role.
    */
   public enum Kind {
-    /** A process with a client. It uses the Vector API, which disables module archiving. */
+    /** A long-running process with a client. */
     FULL,
 
-    /** A master: both compilers, and nothing to encode. */
+    /** A master that shares its machine with the other servers of its cluster. */
     MASTER,
 
     /**
@@ -84,17 +94,22 @@ public final class JavaCommand {
 
     private List<String> flags() {
       return switch (this) {
-        case FULL ->
-            List.of(
-                "--add-modules=jdk.incubator.vector",
-                "--add-opens=java.base/java.io=ALL-UNNAMED"); // must match the cache
+        case FULL -> LESS_INLINING;
         case MASTER ->
-            List.of(
-                // C2 takes a third of a master's first minute, mostly for inlined code.
-                // Less inlining gives equally fast code.
-                "-XX:InlineSmallCode=1000",
-                "-XX:FreqInlineSize=100",
-                "-Dio.netty.allocator.maxOrder=7"); // small messages: 1 MiB arenas
+            Stream.concat(
+                    LESS_INLINING.stream(),
+                    Stream.of(
+                        // The masters of one machine would spend a core on C2 for their first
+                        // minute.
+                        "-XX:-C1UpdateMethodData",
+                        "-XX:Tier3InvokeNotifyFreqLog=14",
+                        "-XX:Tier3BackedgeNotifyFreqLog=17",
+                        "-XX:Tier4InvocationThreshold=200000",
+                        "-XX:Tier4MinInvocationThreshold=24000",
+                        "-XX:Tier4CompileThreshold=600000",
+                        "-XX:Tier4BackEdgeThreshold=2000000",
+                        "-Dio.netty.allocator.maxOrder=7")) // small messages: 1 MiB arenas
+                .toList();
         case LIGHT, SECURE -> List.of("-XX:TieredStopAtLevel=1");
         case SERVER ->
             List.of(

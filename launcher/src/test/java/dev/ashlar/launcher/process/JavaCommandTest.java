@@ -25,7 +25,7 @@ class JavaCommandTest {
             .matcher(Files.readString(ROOT.resolve("pom.xml")));
     assertTrue(m.find());
     List<String> flags = new ArrayList<>(List.of(m.group(1).strip().split("\\s+", -1)));
-    assertTrue(flags.remove("--add-modules=jdk.incubator.vector"));
+
     assertEquals(flags, JavaCommand.FLAGS);
   }
 
@@ -41,6 +41,7 @@ class JavaCommandTest {
   @Test
   void theLoopsThatTheScriptNamesExist() throws Exception {
     String script = Files.readString(ROOT.resolve("bin/ashlar"));
+    JavaCommand.LESS_INLINING.forEach(flag -> assertTrue(script.contains(flag), flag));
     JavaCommand.LATE_C2.forEach(flag -> assertTrue(script.contains(flag), flag));
     Matcher m = Pattern.compile("Scaling,([\\w.]+)\\*::").matcher(script);
     assertTrue(m.find());
