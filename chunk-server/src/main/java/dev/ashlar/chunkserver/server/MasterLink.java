@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.rpc.FailoverWatch;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -47,6 +48,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   private final Function<HeartbeatOutbox.Batch, MasterRequest.Heartbeat> heartbeat;
   private final Consumer<MasterReply.Orders> orders;
   private final LeaderFinder finder;
+  private final FailoverWatch failover;
   private final World.Signal heartbeatRequested;
   private World.@Nullable Running thread;
   private int starting = STARTUP_ATTEMPTS;
@@ -78,6 +80,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     this.heartbeat = heartbeat;
     this.orders = orders;
     finder = new LeaderFinder(config.masters());
+    failover = new FailoverWatch(world, client, finder);
   }
 
   void start() {
@@ -141,7 +144,12 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
       String master = finder.current();
       try {
         MasterRequest.Heartbeat sent = heartbeat.apply(batch);
-        MasterReply reply = send(master, sent, HEARTBEAT_TIMEOUT);
+        MasterReply reply =
+            messageOf(
+                master,
+                n == 0
+                    ? failover.call(master, sent, HEARTBEAT_TIMEOUT)
+                    : client.call(world, master, sent, HEARTBEAT_TIMEOUT));
         if (!(reply instanceof MasterReply.Orders o)) {
           throw new AshlarException(
               ErrorCode.INTERNAL,
@@ -202,7 +210,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     if (master.isEmpty()) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "The masters have no leader");
     }
-    return send(master, request, REPORT_TIMEOUT);
+    return messageOf(master, client.call(world, master, request, REPORT_TIMEOUT));
   }
 
   /** Sends a message to the leader without waiting. It may be lost, or unknown to an old leader. */
@@ -222,9 +230,8 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
             });
   }
 
-  private MasterReply send(String master, MasterRequest request, Duration limit)
-      throws AshlarException {
-    try (RpcReply reply = client.call(world, master, request, limit)) {
+  private static MasterReply messageOf(String master, RpcReply reply) throws AshlarException {
+    try (reply) {
       if (reply.message() instanceof MasterReply m) {
         return m;
       }

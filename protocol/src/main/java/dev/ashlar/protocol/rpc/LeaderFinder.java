@@ -89,6 +89,11 @@ public final class LeaderFinder {
     return masters.size();
   }
 
+  /** All addresses, including guesses. */
+  synchronized List<String> candidates() {
+    return List.copyOf(masters);
+  }
+
   public synchronized List<String> all() {
     return masters.stream().filter(m -> !unconfirmed.contains(m)).toList();
   }

@@ -29,7 +29,13 @@ public interface RpcSender {
   /** {@link #send} without a payload, waiting for the answer, which the caller closes. */
   default RpcReply call(World world, String address, Message message, Duration timeout)
       throws AshlarException {
-    CompletableFuture<RpcReply> answer = send(address, message, null, timeout);
+    return await(world, send(address, message, null, timeout), message, timeout);
+  }
+
+  /** Waits for the answer to a request that was sent with this timeout. The caller closes it. */
+  static RpcReply await(
+      World world, CompletableFuture<RpcReply> answer, Message message, Duration timeout)
+      throws AshlarException {
     String requestName = message.getClass().getSimpleName();
     try {
       return world.await(answer, timeout.plus(GRACE).toNanos());

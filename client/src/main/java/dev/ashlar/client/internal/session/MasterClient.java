@@ -4,12 +4,13 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.rpc.FailoverWatch;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.TlsFailure;
@@ -38,6 +39,7 @@ public final class MasterClient implements AutoCloseable {
   private final World world;
   private final Transport transport;
   private final LeaderFinder finder;
+  private final FailoverWatch failover;
   private final OutageTracker outages;
   private final Duration deadline;
   private final Duration tryTimeout;
@@ -75,6 +77,7 @@ public final class MasterClient implements AutoCloseable {
     this.clientId = newId(world);
     this.transport = transport;
     this.finder = finder;
+    this.failover = new FailoverWatch(world, transport, finder);
     this.outages = new OutageTracker(world);
     this.deadline = deadline;
     this.tryTimeout = tryTimeout;
@@ -343,12 +346,7 @@ public final class MasterClient implements AutoCloseable {
         if (!(request instanceof MasterRequest.Administer)) {
           outages.sending(master);
         }
-        // An administrative action may take minutes, and another master would start it over.
-        Duration timeout =
-            request instanceof MasterRequest.Administer
-                ? remaining()
-                : shorter(tryTimeout, remaining());
-        try (RpcReply reply = transport.call(world, master, request, timeout)) {
+        try (RpcReply reply = call(master, request)) {
           outages.answered();
           finder.answered(List.of());
           return reply.message();
@@ -380,6 +378,18 @@ public final class MasterClient implements AutoCloseable {
       }
     }
 
+    private RpcReply call(String master, MasterRequest request) throws AshlarException {
+      if (request instanceof MasterRequest.Administer) {
+        // It may take minutes, and another master would start it over.
+        return transport.call(world, master, request, remaining());
+      }
+      Duration timeout = shorter(tryTimeout, remaining());
+      boolean longPoll = request instanceof PosixRequest;
+      return longPoll || sent > 0
+          ? transport.call(world, master, request, timeout)
+          : failover.call(master, request, timeout);
+    }
+
     /** Fails once a master has refused the connection and no other one is usable. */
     private void checkRefused(String master, AshlarException e) throws AshlarException {
       if (TlsFailure.isRefusal(e)) {
@@ -399,11 +409,8 @@ public final class MasterClient implements AutoCloseable {
      * Asks a guessed address only for its status. If it is not confirmed, moves to the next one.
      */
     private boolean confirm(String guess) throws AshlarException {
-      MasterRequest ask = new MasterRequest.GetStatus();
-      try (RpcReply reply = transport.call(world, guess, ask, shorter(tryTimeout, remaining()))) {
-        ClusterStatus status = expect(reply.message(), MasterReply.StatusReply.class, ask).status();
-        finder.confirm(
-            guess, status.masters().stream().map(ClusterStatus.Master::clientAddress).toList());
+      try {
+        failover.confirm(guess, shorter(tryTimeout, remaining()));
         return true;
       } catch (AshlarException e) {
         unusable.add(guess);

@@ -1,0 +1,133 @@
+package dev.ashlar.protocol.rpc;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ends the wait for a silent master once another one leads. A frozen leader keeps its connections
+ * open, so a request would otherwise wait for its whole timeout. Thread-safe.
+ */
+@NullMarked
+public final class FailoverWatch {
+  /** Less than an election takes, and more than nearly any request. */
+  private static final long SILENCE_NS = 600_000_000;
+
+  private static final long POLL_NS = 50_000_000;
+  private static final long PROBE_PAUSE_NS = 150_000_000;
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
+
+  /** A master that has answered a probe as the leader. */
+  private record Leader(String address, long probedNs) {}
+
+  private final World world;
+  private final RpcSender sender;
+  private final LeaderFinder finder;
+  private final Set<String> probing = ConcurrentHashMap.newKeySet();
+  private volatile @Nullable Leader leader;
+
+  public FailoverWatch(World world, RpcSender sender, LeaderFinder finder) {
+    this.world = world;
+    this.sender = sender;
+    this.finder = finder;
+  }
+
+  /**
+   * Like {@link RpcSender#call}. If another master takes over meanwhile, this tells the finder and
+   * fails with TIMEOUT. The other address may be an alias of the same master, so a retry must not
+   * use this method.
+   */
+  public RpcReply call(String master, Message request, Duration timeout) throws AshlarException {
+    long sentNs = world.nanoTime();
+    CompletableFuture<RpcReply> answer = sender.send(master, request, null, timeout);
+    for (long waitNs = SILENCE_NS;
+        isPending(answer, waitNs) && world.nanoTime() - sentNs < timeout.toNanos();
+        waitNs = POLL_NS) {
+      Leader found = leader;
+      if (found != null
+          && found.probedNs - sentNs > 0
+          && !found.address.equals(master)
+          && finder.hint("", found.address)) {
+        RpcSender.discard(answer);
+        throw new AshlarException(
+            ErrorCode.TIMEOUT,
+            master
+                + " did not answer "
+                + request.getClass().getSimpleName()
+                + ", and "
+                + found.address
+                + " leads now");
+      }
+      for (String other : finder.candidates()) {
+        if (!other.equals(master) && probing.add(other)) {
+          world.startLight("ashlar-leader-probe", () -> probe(other));
+        }
+      }
+    }
+    return RpcSender.await(world, answer, request, timeout);
+  }
+
+  private boolean isPending(CompletableFuture<RpcReply> answer, long waitNs) {
+    try {
+      var _ = world.await(answer, waitNs);
+    } catch (TimeoutException e) {
+      return true;
+    } catch (ExecutionException e) {
+      return false; // the caller reports it
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return false;
+  }
+
+  private void probe(String address) {
+    try {
+      long askedNs = world.nanoTime();
+      if (leads(address)) {
+        leader = new Leader(address, askedNs);
+      }
+      world.sleep(PROBE_PAUSE_NS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      probing.remove(address);
+    }
+  }
+
+  private boolean leads(String address) {
+    try {
+      if (finder.isGuess(address)) {
+        confirm(address, PROBE_TIMEOUT);
+      }
+      sender.call(world, address, new FeatureRequest.GetFeatures(), PROBE_TIMEOUT).close();
+      return true;
+    } catch (AshlarException e) {
+      return false;
+    }
+  }
+
+  /** Asks a guessed address only for its status, and fails unless it belongs to this cluster. */
+  public void confirm(String guess, Duration timeout) throws AshlarException {
+    try (RpcReply reply = sender.call(world, guess, new MasterRequest.GetStatus(), timeout)) {
+      finder.confirm(
+          guess,
+          reply.message() instanceof MasterReply.StatusReply status
+              ? status.status().masters().stream().map(ClusterStatus.Master::clientAddress).toList()
+              : List.of());
+    }
+  }
+}
