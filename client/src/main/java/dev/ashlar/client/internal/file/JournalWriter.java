@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.file;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
@@ -16,12 +17,14 @@ import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
-import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,8 +44,8 @@ final class JournalWriter {
 
   static final Duration MAX_AGE = Duration.ofSeconds(2);
 
-  /** A slower replica ends the journal; the commit then leaves its disk out. */
-  private static final Duration APPEND_TIMEOUT = Duration.ofSeconds(1);
+  /** A slower replica always ends the journal, and one that is usually fast does so sooner. */
+  private static final long MAX_APPEND_NS = 1_000_000_000;
 
   /** A journal with fewer records costs more than committing each fsync. */
   private static final int BREAK_EVEN_RECORDS = 3;
@@ -147,9 +150,18 @@ final class JournalWriter {
   }
 
   private void replicate(ChunkPlace journal, byte[] record) throws AshlarException {
-    if (!journal.blocks().stream().allMatch(BlockPlace::reachable)) {
+    ServerHealth health = services.writeHealth();
+    if (journal.blocks().stream()
+        .anyMatch(replica -> !replica.reachable() || health.isAvoided(replica.server()))) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "A replica is unavailable");
     }
+    long patienceNs =
+        journal.blocks().stream()
+            .mapToLong(replica -> health.writePatienceNs(replica.server()))
+            .max()
+            .orElseThrow();
+    Duration timeout = Duration.ofNanos(Math.min(patienceNs, MAX_APPEND_NS));
+    long sentNs = services.world().nanoTime();
     int[] crcs = Checksums.slices(ByteBuffer.wrap(record));
     CompletableFuture<?>[] stored = new CompletableFuture<?>[journal.blocks().size()];
     for (int i = 0; i < stored.length; i++) {
@@ -162,15 +174,37 @@ final class JournalWriter {
                   new ReplicaRequest.AppendJournal(
                       replica.disk(), journal.token(), records + 1, crcs),
                   Unpooled.wrappedBuffer(record),
-                  APPEND_TIMEOUT)
-              .thenAccept(RpcReply::close);
+                  timeout)
+              .thenAccept(reply -> {
+                reply.close();
+                health.recordLatency(replica.server(), services.world().nanoTime() - sentNs);
+              });
     }
-    var _ =
-        Detached.await(
-            services.world(),
-            CompletableFuture.allOf(stored),
-            APPEND_TIMEOUT,
-            "Appending to the journal");
+    try {
+      var _ =
+          Detached.await(
+              services.world(),
+              CompletableFuture.allOf(stored),
+              timeout,
+              "Appending to the journal");
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.TIMEOUT && services.world().nanoTime() - sentNs >= patienceNs) {
+        avoidLaggards(journal, stored);
+      }
+      throw e;
+    }
+  }
+
+  /** Keeps the commit from waiting for the same servers again, unless all of them are slow. */
+  private void avoidLaggards(ChunkPlace journal, CompletableFuture<?>[] stored) {
+    List<String> laggards =
+        IntStream.range(0, stored.length)
+            .filter(i -> stored[i].state() != Future.State.SUCCESS)
+            .mapToObj(i -> journal.blocks().get(i).server())
+            .toList();
+    if (laggards.size() < stored.length) {
+      laggards.forEach(services.writeHealth()::recordFailure);
+    }
   }
 
   /** No record may follow the start of a commit, because the commit ends the journal. */

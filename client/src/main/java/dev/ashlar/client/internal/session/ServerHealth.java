@@ -30,6 +30,13 @@ public final class ServerHealth {
   /** The interval between probes of a suspect server. */
   private static final long PROBE_INTERVAL_NS = 2_000 * MS;
 
+  /**
+   * A writer waits this many times longer than a reader, because dropping a block costs a repair.
+   */
+  private static final int WRITE_PATIENCE_FACTOR = 8;
+
+  private static final long MIN_WRITE_PATIENCE_NS = 600 * MS;
+
   private static final int SAMPLES = 64;
 
   private final Map<String, Server> servers = new ConcurrentHashMap<>();
@@ -127,5 +134,13 @@ public final class ServerHealth {
   /** The time after which a read from this server is late. */
   public long lateNs(String address) {
     return server(address).lateNs();
+  }
+
+  /**
+   * The time after which a write may go on without this server. Longest while it is slow or
+   * unknown.
+   */
+  public long writePatienceNs(String address) {
+    return Math.clamp(WRITE_PATIENCE_FACTOR * lateNs(address), MIN_WRITE_PATIENCE_NS, CEILING_NS);
   }
 }

@@ -168,9 +168,9 @@ final class ChunkSender implements AutoCloseable {
     long now = now();
     for (ChunkWrite chunk : inFlight) {
       push(chunk); // the backoff for a busy server may have ended
-      for (BlockStream late = chunk.laggingStream(now);
+      for (BlockStream late = chunk.laggingStream(now, services.writeHealth()::writePatienceNs);
           late != null;
-          late = chunk.laggingStream(now)) {
+          late = chunk.laggingStream(now, services.writeHealth()::writePatienceNs)) {
         dropServer(
             chunk,
             late,

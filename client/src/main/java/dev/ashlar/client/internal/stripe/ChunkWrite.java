@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * ContentWriter}.
  */
 final class ChunkWrite {
-  /** A lagging server is dropped only after it has been silent for this long. */
-  static final long MIN_LAG_NS = 2_000_000_000L;
+  /** A chunk is relocated only after a server that it needs has been silent for this long. */
+  static final long RELOCATION_LAG_NS = 4_000_000_000L;
 
-  /** It must also have taken this many times the median latency of the other blocks. */
+  /** A lagging server must have taken this many times the median latency of the other blocks. */
   private static final int LAG_FACTOR = 4;
 
   private static final int MAX_DOUBLINGS = 6;
@@ -251,17 +252,22 @@ final class ChunkWrite {
 
   /**
    * Returns a block stream whose server lags far behind the others, or null. If the chunk cannot do
-   * without that server, dropping it relocates the whole chunk. It then gets twice the time,
-   * doubling with each relocation, and is never dropped once data has been evicted.
+   * without that server, dropping it relocates the whole chunk. It then gets more time, doubling
+   * with each relocation, and is never dropped once data has been evicted.
+   *
+   * @param patienceNs how long a server that can be spared may be silent
    */
-  @Nullable BlockStream laggingStream(long nowNs) {
+  @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<String> patienceNs) {
     boolean spare = liveBlocks() > policy.minimumBlocks();
     if (!spare && (keep > 0 || !batches.stream().allMatch(StripeBatch::inMemory))) {
       return null;
     }
-    long patienceNs = spare ? MIN_LAG_NS : MIN_LAG_NS << (1 + Math.min(restarts, MAX_DOUBLINGS));
+    long relocationNs = RELOCATION_LAG_NS << Math.min(restarts, MAX_DOUBLINGS);
     for (BlockStream stream : streams) {
-      if (stream.busy() && nowNs - stream.sentAtNs() > patienceNs && isLate(stream, nowNs)) {
+      if (stream.busy()
+          && nowNs - stream.sentAtNs()
+              > (spare ? patienceNs.applyAsLong(stream.place().server()) : relocationNs)
+          && isLate(stream, nowNs)) {
         return stream;
       }
     }

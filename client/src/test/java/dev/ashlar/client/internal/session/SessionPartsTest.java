@@ -111,4 +111,16 @@ class SessionPartsTest {
     }
     assertEquals(600 * MS, health.lateNs("s"));
   }
+
+  @Test
+  void aWriterWaitsLessForAServerThatIsKnownToBeFast() {
+    ServerHealth health = new ServerHealth(() -> 0);
+    for (int i = 0; i < 8; i++) {
+      health.recordLatency("fast", MS);
+      health.recordLatency("slow", 400 * MS);
+    }
+    assertEquals(600 * MS, health.writePatienceNs("fast"));
+    assertEquals(2_000 * MS, health.writePatienceNs("slow"));
+    assertEquals(2_000 * MS, health.writePatienceNs("unknown"));
+  }
 }

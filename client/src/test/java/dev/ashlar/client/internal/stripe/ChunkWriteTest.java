@@ -58,15 +58,17 @@ class ChunkWriteTest {
     Policy policy = Policy.parse("rs-4-2-16k");
     BufferPool pool = new BufferPool(16 << 20);
     ChunkWrite chunk = written(pool, policy, answered);
-    assertNull(chunk.laggingStream(ChunkWrite.MIN_LAG_NS), "nobody is late so early");
-    BlockStream late = chunk.laggingStream(ChunkWrite.MIN_LAG_NS + 1);
+    assertNull(chunk.laggingStream(600 * MS, _ -> 600 * MS), "nobody is late so early");
+    BlockStream late = chunk.laggingStream(600 * MS + 1, _ -> 600 * MS);
     if (answered < 3) {
       assertNull(late, "all are slow");
     } else {
       assertSame(chunk.streams().get(answered), late);
       chunk.fail(java.util.Objects.requireNonNull(late), "was late");
-      assertNull(chunk.laggingStream(2 * ChunkWrite.MIN_LAG_NS), "no more can be spared");
-      BlockStream next = chunk.laggingStream(2 * ChunkWrite.MIN_LAG_NS + 1);
+      assertNull(
+          chunk.laggingStream(ChunkWrite.RELOCATION_LAG_NS, _ -> 600 * MS),
+          "no more can be spared");
+      BlockStream next = chunk.laggingStream(ChunkWrite.RELOCATION_LAG_NS + 1, _ -> 600 * MS);
       assertSame(
           answered == 5 ? null : chunk.streams().get(answered + 1),
           next,
