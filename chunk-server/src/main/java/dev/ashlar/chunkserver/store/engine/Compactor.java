@@ -145,7 +145,9 @@ final class Compactor {
     Segment victim = null;
     long victimWaste = 0;
     for (Segment s : state.log.segments()) {
-      if (s.damaged() || done.contains(s.id())) {
+      if (s.damaged()
+          || done.contains(s.id())
+          || (!tight && writer.reclaimer.hasUnpunched(s.id()))) {
         continue;
       }
       // Record overhead counts as live, or segments of tiny blocks would be compacted endlessly.

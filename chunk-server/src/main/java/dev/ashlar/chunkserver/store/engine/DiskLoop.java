@@ -29,7 +29,9 @@ final class DiskLoop implements Runnable {
   /** The wait when the disk is idle and no background work is pending. */
   private static final long QUIESCENT_MILLIS = 5_000;
 
-  /** The wait while readers still pin space that is to be reclaimed. */
+  /**
+   * The wait while space that is to be reclaimed is pinned by readers, or held back by the rate.
+   */
   private static final long WAIT_MILLIS = 50;
 
   /** Batches between two steps of compaction under load. */
@@ -40,6 +42,7 @@ final class DiskLoop implements Runnable {
   private final StoreState state;
   private final StoreWriter writer;
   private final Compactor compactor;
+  private final PunchRate punchRate;
   private final World world;
 
   /** The urgent operations in progress. */
@@ -60,6 +63,7 @@ final class DiskLoop implements Runnable {
     this.state = state;
     this.writer = writer;
     this.compactor = new Compactor(state, writer, world);
+    this.punchRate = new PunchRate(world.nanoTime());
     this.world = world;
   }
 
@@ -83,7 +87,7 @@ final class DiskLoop implements Runnable {
         wait =
             more
                 ? 0
-                : state.epochs.hasRetired()
+                : writer.reclaimer.hasWork()
                     ? WAIT_MILLIS
                     : quiescent ? QUIESCENT_MILLIS : IDLE_MILLIS;
       }
@@ -156,7 +160,7 @@ final class DiskLoop implements Runnable {
   }
 
   private boolean reclaimSpace(boolean idle) throws IOException {
-    boolean busy = writer.reclaim();
+    boolean busy = writer.reclaim(punchRate, world.nanoTime());
     if (idle || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
       busy |= compactor.step();

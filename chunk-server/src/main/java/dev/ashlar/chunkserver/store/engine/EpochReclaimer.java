@@ -42,7 +42,15 @@ final class EpochReclaimer<T> {
 
   private final Deque<Generation<T>> generations = new ArrayDeque<>(List.of(new Generation<T>()));
 
+  private long pins;
+
+  /** The number of readers so far. */
+  synchronized long pins() {
+    return pins;
+  }
+
   synchronized Pin pin() {
+    pins++;
     Generation<T> last = generations.getLast();
     last.readers++;
     return new Pin(last);

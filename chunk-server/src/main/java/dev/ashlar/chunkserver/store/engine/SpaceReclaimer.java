@@ -11,7 +11,10 @@ import dev.ashlar.protocol.DiskName;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +28,11 @@ final class SpaceReclaimer {
   private final StoreState state;
   private final int punchBytes;
   private final ArrayDeque<Extent> unpunched = new ArrayDeque<>();
+
+  /** By segment id; no entry is 0. */
+  private final Map<Integer, Long> unpunchedBySegment = new HashMap<>();
+
+  private long unpunchedBytes;
   private boolean punching;
 
   SpaceReclaimer(StoreState state, int punchBytes, boolean punching) {
@@ -42,8 +50,28 @@ final class SpaceReclaimer {
     return !unpunched.isEmpty() || state.epochs.hasRetired();
   }
 
-  /** Frees some space that no reader uses any more. Returns false if there was nothing to do. */
-  boolean step() throws IOException {
+  /** Whether holes are still to be punched into a segment. */
+  boolean hasUnpunched(int segment) {
+    return unpunchedBySegment.containsKey(segment);
+  }
+
+  private void count(Extent hole, int sign) {
+    long bytes = (long) sign * hole.length();
+    unpunchedBytes += bytes;
+    unpunchedBySegment.merge(
+        LogAddress.segment(hole.address()), bytes, (a, b) -> a + b == 0 ? null : a + b);
+  }
+
+  long unpunchedBytes() {
+    return unpunchedBytes;
+  }
+
+  /**
+   * Frees some space that no reader uses any more. Returns false if there was nothing to do.
+   *
+   * @param maxBytes punching stops after the hole that reaches this size
+   */
+  boolean step(long maxBytes, LongConsumer punched) throws IOException {
     List<Retired> retired = state.epochs.takeReclaimable();
     List<Extent> extents = new ArrayList<>();
     for (Retired item : retired) {
@@ -59,25 +87,44 @@ final class SpaceReclaimer {
     for (Extent e : ExtentLists.merge(extents)) {
       if (e.length() >= punchBytes) {
         unpunched.add(e);
+        count(e, 1);
       }
     }
-    return punch() || !retired.isEmpty();
+    return punch(maxBytes, punched) || !retired.isEmpty();
   }
 
-  private boolean punch() throws IOException {
+  /** Takes the next hole. A large one is split at a page boundary. */
+  private Extent nextHole() {
+    Extent whole = unpunched.remove();
+    int length =
+        PunchRate.BURST_BYTES
+            - (int) (LogAddress.position(whole.address()) % PunchRate.BURST_BYTES);
+    if (whole.length() <= PunchRate.BURST_BYTES) {
+      return whole;
+    }
+    unpunched.addFirst(new Extent(whole.address() + length, whole.length() - length));
+    return new Extent(whole.address(), length);
+  }
+
+  private boolean punch(long maxBytes, LongConsumer punched) throws IOException {
     boolean any = false;
-    for (int left = Math.min(PUNCHES, unpunched.size()); left > 0; left--) {
-      Extent e = unpunched.remove();
+    long bytes = 0;
+    for (int left = Math.min(PUNCHES, unpunched.size()); left > 0 && bytes < maxBytes; left--) {
+      Extent e = nextHole();
+      count(e, -1);
       BlockLog.Segment segment = state.log.segment(LogAddress.segment(e.address()));
       if (segment != null && punching) {
         try {
           punching = segment.file().punch(LogAddress.position(e.address()), e.length());
           state.space.allocated(segment.id(), segment.file().allocated());
+          bytes += e.length();
+          punched.accept(e.length());
           any = true;
         } catch (AshlarException | NoSpaceException ex) {
           // No file descriptor, or no space to split the file's extent. A later step retries.
           LOG.debug("Disk {}: deallocation of {} postponed", DiskName.id(state.log.disk()), e, ex);
           unpunched.add(e);
+          count(e, 1);
         }
       }
     }

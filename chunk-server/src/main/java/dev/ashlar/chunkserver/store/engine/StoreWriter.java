@@ -26,6 +26,9 @@ import java.util.List;
  * means that the disk is unusable, and no further call is allowed.
  */
 final class StoreWriter {
+  /** With less free space than this and four times the unpunched bytes, punching is not delayed. */
+  private static final long SPARE_BYTES = 1L << 30;
+
   final RecordAppender appender;
   final StoreTransaction transaction;
   final CapacityGuard capacity;
@@ -36,6 +39,7 @@ final class StoreWriter {
   private final BlockIndex index;
   private final ChunkFences fences;
   private final StagingArea staging;
+  private long writes;
 
   private StoreWriter(StoreState state, RecordAppender appender, DiskIo io, DiskOptions options) {
     this.state = state;
@@ -59,6 +63,7 @@ final class StoreWriter {
   /** Appends to a staged block; returns its length so far. Not durable. */
   long write(BlockWrite w, ByteBuffer... payload) throws IOException {
     int bytes = BlockChecks.payload(w, payload);
+    writes++;
     BlockKey key = w.block();
     BlockRow row = index.row(index.pending(), key);
     fences.checkAndRaise(key.chunk(), w.epoch(), row != null);
@@ -224,7 +229,18 @@ final class StoreWriter {
 
   /** Frees some space that no reader uses any more. Returns false if there was nothing to do. */
   boolean reclaim() throws IOException {
-    return reclaimer.step();
+    return reclaimer.step(Long.MAX_VALUE, _ -> {});
+  }
+
+  /**
+   * Like {@link #reclaim()}, but at a limited rate while the disk is in use and has space to spare.
+   */
+  boolean reclaim(PunchRate rate, long nowNs) throws IOException {
+    long backlog = reclaimer.unpunchedBytes();
+    long allowance = rate.allowance(nowNs, writes + state.epochs.pins(), backlog);
+    return allowance < backlog && capacity.full(SPARE_BYTES + 4 * backlog) != null
+        ? reclaim()
+        : reclaimer.step(allowance, rate::spend);
   }
 
   private void deleteSealed(List<BlockRow> rows) throws IOException {

@@ -1,0 +1,39 @@
+package dev.ashlar.chunkserver.store.engine;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import org.junit.jupiter.api.Test;
+
+final class PunchRateTest {
+  private static final long MIB = 1 << 20;
+  private static final long TICK_NS = 50_000_000;
+
+  /** The bytes punched in ten seconds of requests, with a constant backlog. */
+  private static long punchedWhileBusy(long backlog) {
+    PunchRate rate = new PunchRate(0);
+    long punched = 0;
+    for (int tick = 1; tick <= 200; tick++) {
+      for (long left = rate.allowance(tick * TICK_NS, tick, backlog);
+          left > 0 && punched < backlog;
+          left -= MIB) {
+        rate.spend(MIB);
+        punched += MIB;
+      }
+    }
+    return punched;
+  }
+
+  @Test
+  void aBusyDiskPunchesAThirtiethOfItsBacklogASecond() {
+    assertEquals(1000 * MIB, punchedWhileBusy(3000 * MIB), 20 * MIB);
+    assertEquals(88 * MIB, punchedWhileBusy(200 * MIB), 2 * MIB, "but at least 8 MiB");
+  }
+
+  @Test
+  void anIdleDiskIsNotLimited() {
+    PunchRate rate = new PunchRate(0);
+    assertEquals(PunchRate.BURST_BYTES, rate.allowance(TICK_NS, 1, 100 * MIB));
+    assertEquals(PunchRate.BURST_BYTES, rate.allowance(10 * TICK_NS, 1, 100 * MIB));
+    assertEquals(Long.MAX_VALUE, rate.allowance(11 * TICK_NS, 1, 100 * MIB));
+  }
+}
