@@ -8,6 +8,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,13 @@ final class CheckpointedStore implements OrderedStore {
   private final List<byte[]> uncommitted = new ArrayList<>();
   private final View committedView = new MergedView(0);
   private final View pendingView = new MergedView(1);
+
+  /**
+   * By the first byte of a key: an upper bound of the durable keys. New chunks have the highest
+   * ids, so the lookups that precede a write rarely reach the durable store.
+   */
+  private final Map<Byte, byte[]> highestDurable = new ConcurrentHashMap<>();
+
   private volatile Buffer buffer = new Buffer();
   private volatile boolean closed;
   private long bufferedBytes;
@@ -69,6 +77,7 @@ final class CheckpointedStore implements OrderedStore {
           .scan(
               new byte[1],
               (key, value) -> {
+                noteDurable(key);
                 digest += Arrays.equals(key, DIGEST_KEY) ? 0 : hash(key, value);
                 return true;
               });
@@ -137,11 +146,23 @@ final class CheckpointedStore implements OrderedStore {
   private long write(byte[] key, byte @Nullable [] value) throws IOException {
     byte[] before = durable.pending().get(key);
     if (value != null) {
+      noteDurable(key);
       durable.put(key, value);
     } else if (before != null) {
       durable.delete(key);
     }
     return hash(key, value) - hash(key, before);
+  }
+
+  private void noteDurable(byte[] key) {
+    if (!mayBeDurable(key)) {
+      highestDurable.put(key[0], key);
+    }
+  }
+
+  private boolean mayBeDurable(byte[] key) {
+    byte[] highest = highestDurable.get(key[0]);
+    return highest != null && Arrays.compareUnsigned(key, highest) <= 0;
   }
 
   private static long hash(byte[] key, byte @Nullable [] value) {
@@ -245,7 +266,7 @@ final class CheckpointedStore implements OrderedStore {
       Version newest = current.changes.get(key);
       Version version = newest == null ? null : newest.asOf(lastCommit);
       if (version == null) {
-        return durable.committed().get(key);
+        return mayBeDurable(key) ? durable.committed().get(key) : null;
       }
       return version.value == null ? null : version.value.clone();
     }
