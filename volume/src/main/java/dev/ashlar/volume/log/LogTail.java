@@ -183,6 +183,12 @@ public final class LogTail {
     return batch;
   }
 
+  void sealIfFull() {
+    if (open != null && open.blocks() == batchBlocks) {
+      seal();
+    }
+  }
+
   void seal() {
     Batch batch = open;
     if (batch == null) {

@@ -31,7 +31,7 @@ public final class LogWriter {
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
   /** Each upload becomes a chunk, so smaller groups go with their commit. */
-  private static final long MIN_WRITE_AHEAD_BYTES = 2 << 20;
+  private static final long MIN_WRITE_AHEAD_BYTES = 4 << 20;
 
   private final LogFile file;
   private final LogTail tail;
@@ -44,6 +44,10 @@ public final class LogWriter {
   private final ReentrantLock ioLock = new ReentrantLock(true);
 
   private long writtenEnd;
+
+  /** The end of the last group that was uploaded ahead of its commit. */
+  private volatile long aheadEnd;
+
   private volatile long lastRefusalNs;
   private boolean reserveExhausted;
   private long exhaustedSinceNs;
@@ -96,6 +100,7 @@ public final class LogWriter {
     long end = start;
     tailLock.lock();
     try {
+      tail.sealIfFull();
       // A punch must be in the commit of its batch, and a commit must stay within one segment.
       for (Batch batch = tail.sealedFrom(end);
           batch != null
@@ -111,6 +116,7 @@ public final class LogWriter {
     }
     if ((end - start) * BLOCK_BYTES >= MIN_WRITE_AHEAD_BYTES) {
       pipelined.writeAhead(start * BLOCK_BYTES, group);
+      aheadEnd = Math.max(aheadEnd, Math.min(end, pipelined.receivedBytes() / BLOCK_BYTES));
     }
   }
 
@@ -129,12 +135,15 @@ public final class LogWriter {
     }
   }
 
-  /** Hands one sealed batch to the file ahead of a flush. Returns false if there was none. */
+  /**
+   * Hands one sealed batch to the file ahead of a flush. Returns false if there was none, or a
+   * flush is waiting to do so.
+   */
   public boolean writeBehind() throws AshlarException {
     ioLock.lock();
     try {
       Batch batch = nextBatch();
-      if (batch == null) {
+      if (batch == null || ioLock.hasQueuedThreads()) {
         return false;
       }
       if (needsOwnCommit(batch)) {
@@ -203,13 +212,18 @@ public final class LogWriter {
     return locked(tail::bufferedBytes) > bufferLimit.getAsLong();
   }
 
-  /** Commits the tail up to the next segment boundary. */
+  /**
+   * Commits the tail up to the next segment boundary. A group that was uploaded ahead is committed
+   * by itself: what followed it would become another small chunk, and joins the next group instead.
+   */
   private void commitSome() throws AshlarException {
     long end =
-        locked(() -> {
-          tail.seal();
-          return tail.end();
-        });
+        aheadEnd > writtenEnd
+            ? aheadEnd
+            : locked(() -> {
+              tail.seal();
+              return tail.end();
+            });
     try {
       for (Batch batch = nextBatch();
           batch != null && batch.start < end && !needsOwnCommit(batch);

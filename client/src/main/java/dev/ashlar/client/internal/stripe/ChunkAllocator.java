@@ -47,6 +47,11 @@ public final class ChunkAllocator implements AutoCloseable {
   private final ArrayDeque<Spare> spares = new ArrayDeque<>();
   private final Set<Integer> discarded = new LinkedHashSet<>();
   private int nextSlot;
+
+  /** Spares beyond the need of one commit, for uploads that start while a commit is in progress. */
+  private int extraSpares;
+
+  private boolean refilling;
   private boolean useReserve;
   private boolean mayNarrow = true;
   private @Nullable Narrowed narrowed;
@@ -101,6 +106,7 @@ public final class ChunkAllocator implements AutoCloseable {
       }
       discard(spare.place().index());
     }
+    extraSpares = refilling ? 1 : extraSpares;
     return null;
   }
 
@@ -129,7 +135,8 @@ public final class ChunkAllocator implements AutoCloseable {
 
   /** The spares to request with a commit of {@code used} chunks. */
   public synchronized ExtentCommand.Allocation refill(Policy policy, int used) {
-    int count = Math.min(used, MAX_SPARES) - spares.size();
+    int count = Math.min(used == 0 ? 0 : used + extraSpares, MAX_SPARES) - spares.size();
+    refilling = count > 0;
     return count > 0
         ? request(effective(policy), count, new long[0])
         : ExtentCommand.Allocation.NONE;
@@ -150,6 +157,7 @@ public final class ChunkAllocator implements AutoCloseable {
   }
 
   public synchronized void addSpares(ExtentCommand.Allocation request, List<ChunkPlace> places) {
+    refilling = false;
     places.forEach(place -> spares.add(new Spare(place, request, services.world().nanoTime())));
     startCleanup();
   }
@@ -173,6 +181,7 @@ public final class ChunkAllocator implements AutoCloseable {
     while (!spares.isEmpty()
         && services.world().nanoTime() - spares.getFirst().stagedNs() > SPARE_LIFETIME_NS) {
       discard(spares.remove().place().index());
+      extraSpares = 0;
     }
   }
 

@@ -1,0 +1,107 @@
+package dev.ashlar.volume.engine;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.PipelinedLogFile;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+final class PipelinedCommitTest {
+  private static final int MIB = 1 << 20;
+
+  /** Records the size of each commit, and holds the next one back on request. */
+  private static final class GatedLog implements PipelinedLogFile {
+    final MemoryLog log = new MemoryLog();
+    final List<Long> commitMib = new CopyOnWriteArrayList<>();
+    final Semaphore syncing = new Semaphore(0);
+    final Semaphore gate = new Semaphore(Integer.MAX_VALUE / 2);
+    final Semaphore uploaded = new Semaphore(0);
+    final AtomicLong received = new AtomicLong();
+
+    @Override
+    public long receivedBytes() {
+      return received.get();
+    }
+
+    @Override
+    public void writeAhead(long offset, List<ByteBuffer> batches) {
+      received.set(offset + batches.stream().mapToLong(ByteBuffer::remaining).sum());
+      uploaded.release();
+    }
+
+    @Override
+    public void write(long offset, ByteBuffer source) throws AshlarException {
+      received.accumulateAndGet(offset + source.remaining(), Math::max);
+      log.write(offset, source);
+    }
+
+    @Override
+    public void sync() throws AshlarException {
+      syncing.release();
+      gate.acquireUninterruptibly();
+      long before = log.size();
+      log.sync();
+      commitMib.add((log.size() - before) / MIB);
+    }
+
+    @Override
+    public void punch(long offset, long length) {}
+
+    @Override
+    public void useReserve(boolean allowed) {}
+
+    @Override
+    public long size() {
+      return log.size();
+    }
+
+    @Override
+    public void read(long offset, ByteBuffer target) throws AshlarException {
+      log.read(offset, target);
+    }
+  }
+
+  @Test
+  @Timeout(120)
+  void aGroupThatWasUploadedAheadIsCommittedWithoutWhatFollowsIt() throws Exception {
+    GatedLog file = new GatedLog();
+    Volume volume =
+        Volume.create(
+            file,
+            16 * MIB,
+            new VolumeConfig(
+                8192, 256, 512, 1024, () -> 64 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {}));
+    Callable<Boolean> flush =
+        () -> {
+          volume.flush();
+          return true;
+        };
+    volume.write(0, ByteBuffer.allocate(MIB));
+    file.gate.drainPermits();
+    file.syncing.drainPermits();
+    file.commitMib.clear();
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      try {
+        var _ = threads.submit(flush);
+        file.syncing.acquire();
+        volume.write(MIB, ByteBuffer.allocate(4 * MIB));
+        var _ = threads.submit(flush);
+        file.uploaded.acquire();
+        volume.write(5 * MIB, ByteBuffer.allocate(2 * MIB));
+      } finally {
+        file.gate.release(100);
+      }
+    }
+    volume.flush();
+    assertEquals(List.of(1L, 4L, 2L), file.commitMib);
+  }
+}
