@@ -140,6 +140,35 @@ class VolumeHandoverTest {
   }
 
   @Test
+  void aGatewayDefragmentsWhatAClientOnlyReadAndYieldsToAWriter() throws IOException {
+    rig.volume("create aged 8m");
+    SplittableRandom random = new SplittableRandom(1);
+    byte[] model = new byte[8 << 20];
+    random.nextBytes(model);
+    VolumeName name = VolumeName.parse("aged");
+    try (AttachedVolume volume = volumes("a").attach(name, () -> MEMORY)) {
+      volume.write(0, ByteBuffer.wrap(model));
+      for (int at = 0; at < model.length; at += 64 << 10) { // too little garbage for any cleaner
+        volume.write(at, ByteBuffer.wrap(model, at, 4096));
+      }
+    }
+    long inode = fs.resolve("/.volumes/aged").attr().inode();
+    long before = fs.getattr(inode).size();
+    try (VolumeConnection reader = connect("b", "aged")) {
+      assertArrayEquals(model, read(reader, 0, model.length));
+    }
+    Await.until(
+        "the volume is rewritten",
+        VolumeRig.LIMIT,
+        () -> fs.getattr(inode).size() > before + model.length);
+    assertNull(info("aged").servedBy());
+    try (VolumeConnection writer = connect("c", "aged")) {
+      write(writer, 0, new byte[] {++model[0]});
+      assertArrayEquals(model, read(writer, 0, model.length));
+    }
+  }
+
+  @Test
   void aVolumeMigratesThereAndBackWhileAReaderStaysConnected() throws IOException {
     rig.volume("create moving 16m");
     rig.gateway("a");

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.nio.charset.StandardCharsets;
@@ -205,6 +206,17 @@ final class Attacher {
    */
   AttachedVolume serve(VolumeName name, LeasedLog log, LongSupplier memoryBytes, boolean format)
       throws AshlarException {
+    return serve(name, log, memoryBytes, format, new FragmentedRanges());
+  }
+
+  /** The same, taking over the ranges that earlier reads found fragmented. */
+  AttachedVolume serve(
+      VolumeName name,
+      LeasedLog log,
+      LongSupplier memoryBytes,
+      boolean format,
+      FragmentedRanges fragmented)
+      throws AshlarException {
     try {
       World.Signal batchFull = world.signal();
       Policy policy = Policy.parse(fs.getattr(log.inode()).policy());
@@ -213,7 +225,9 @@ final class Attacher {
               world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
-      Maintenance maintenance = new Maintenance(catalog, name, policy, log, volume, batchFull);
+      volume.track(fragmented);
+      Maintenance maintenance =
+          new Maintenance(catalog, name, policy, log, volume, fragmented, batchFull);
       maintenance.start();
       return new AttachedVolume(
           volume, world, ioTimeout, log::close, new AttachedVolume.Writing(log, maintenance));

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.LogSource;
@@ -32,6 +33,7 @@ final class FollowingVolume {
   private final World world;
   private final long inode;
   private final VolumeConfig config;
+  private final FragmentedRanges fragmented;
 
   /** Held while asking the leader. Taken before {@code viewLock}. */
   private final ReentrantLock refreshLock = new ReentrantLock();
@@ -73,7 +75,9 @@ final class FollowingVolume {
     }
   }
 
-  FollowingVolume(Catalog catalog, long inode, LongSupplier memoryBytes) {
+  FollowingVolume(
+      Catalog catalog, long inode, LongSupplier memoryBytes, FragmentedRanges fragmented) {
+    this.fragmented = fragmented;
     this.inode = inode;
     this.catalog = catalog;
     fs = catalog.fs;
@@ -149,7 +153,9 @@ final class FollowingVolume {
   }
 
   private View open(MovingLog log) throws AshlarException {
-    return new View(Volume.openReadOnly(log, config), log);
+    Volume volume = Volume.openReadOnly(log, config);
+    volume.track(fragmented);
+    return new View(volume, log);
   }
 
   void releaseIfIdle() {

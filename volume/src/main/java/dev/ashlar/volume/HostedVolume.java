@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.NullMarked;
@@ -35,6 +36,7 @@ final class HostedVolume {
   private final VolumeName name;
   private final long inode;
   private final Mode mode;
+  private final FragmentedRanges fragmented;
   private final World.Signal closing;
   private final CompletableFuture<String> revoked = new CompletableFuture<>();
   private volatile @Nullable Parts parts;
@@ -52,6 +54,7 @@ final class HostedVolume {
     this.inode = inode;
     this.mode = mode;
     attacher = host.attacher();
+    fragmented = host.defragmenter.rangesOf(inode);
     closing = attacher.catalog().world.signal();
     var _ =
         revoked.thenAccept(reason -> LOG.warn("Disconnecting the clients of {}: {}", name, reason));
@@ -93,7 +96,8 @@ final class HostedVolume {
       opened = new Parts(registration, fixed, null, fixed);
     } else {
       SharedVolume shared =
-          new SharedVolume(attacher, name, inode, host::memoryShare, registration, revoked);
+          new SharedVolume(
+              attacher, name, inode, host::memoryShare, registration, fragmented, revoked);
       opened =
           new Parts(
               registration, host.writeThrough ? new WriteThrough(shared) : shared, shared, null);
@@ -110,6 +114,7 @@ final class HostedVolume {
         try {
           if (watched.shared != null) {
             watched.shared.poll();
+            requestDefragmentation(watched.shared);
           }
           if (mode == Mode.WRITABLE && watched.registration.wasDetached()) {
             revoked.complete(VolumeHost.DETACHED);
@@ -121,6 +126,13 @@ final class HostedVolume {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** A writer defragments the volume itself. */
+  private void requestDefragmentation(SharedVolume shared) {
+    if (mode == Mode.WRITABLE && !isRevoked() && !shared.holdsLease() && !fragmented.isEmpty()) {
+      host.defragmenter.request(name, inode, fragmented);
     }
   }
 
@@ -146,6 +158,7 @@ final class HostedVolume {
     opened.registration.close();
     if (opened.shared != null) {
       opened.shared.close();
+      requestDefragmentation(opened.shared);
     }
     if (opened.fixed != null) {
       opened.fixed.abandon();

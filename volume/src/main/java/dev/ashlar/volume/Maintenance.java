@@ -3,13 +3,17 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The two background threads of a writable volume: one writes the log, the other cleans it. */
+/**
+ * The two background threads of a writable volume: one writes the log, the other cleans and
+ * defragments it.
+ */
 final class Maintenance {
   private static final Logger LOG = LoggerFactory.getLogger(Maintenance.class);
 
@@ -19,6 +23,10 @@ final class Maintenance {
   private static final long INTERVAL_NS = 1_000_000_000;
 
   private static final long CLEANER_POLL_NS = 100_000_000;
+
+  /** While clients use the volume, defragmentation handles one unit in this time. */
+  private static final long BUSY_DEFRAGMENT_NS = 250_000_000;
+
   private static final long STOP_TIMEOUT_MS = 10_000;
 
   private final Catalog catalog;
@@ -27,6 +35,7 @@ final class Maintenance {
   private final Policy policy;
   private final LeasedLog log;
   private final Volume volume;
+  private final FragmentedRanges fragmented;
   private final World.Signal wakeWriter;
   private final World.Signal wakeCleaner;
   private final List<World.Running> threads = new ArrayList<>();
@@ -34,6 +43,7 @@ final class Maintenance {
   private volatile long lastWriteNs;
   private long lastFlushNs;
   private long lastRefreshNs;
+  private long lastDefragmentNs;
 
   @FunctionalInterface
   private interface Step {
@@ -47,7 +57,9 @@ final class Maintenance {
       Policy policy,
       LeasedLog log,
       Volume volume,
+      FragmentedRanges fragmented,
       World.Signal batchFull) {
+    this.fragmented = fragmented;
     this.catalog = catalog;
     this.name = name;
     this.policy = policy;
@@ -56,8 +68,9 @@ final class Maintenance {
     world = catalog.world;
     wakeWriter = batchFull;
     wakeCleaner = world.signal();
-    lastWriteNs = world.nanoTime();
-    lastFlushNs = lastWriteNs;
+    lastFlushNs = world.nanoTime();
+    lastWriteNs = lastFlushNs - BUSY_DEFRAGMENT_NS;
+    lastDefragmentNs = lastWriteNs;
   }
 
   void start() throws AshlarException {
@@ -93,7 +106,18 @@ final class Maintenance {
         volume.releaseMemory();
       }
     }
-    return volume.clean(idle);
+    // Idle cleaning would write a checkpoint for each segment that defragmentation empties.
+    return volume.clean(idle && fragmented.isEmpty()) || defragment();
+  }
+
+  private boolean defragment() throws AshlarException {
+    long recently = world.nanoTime() - BUSY_DEFRAGMENT_NS;
+    boolean busy = lastWriteNs - recently > 0 || fragmented.wasReadSince(recently);
+    if (busy && lastDefragmentNs - recently > 0) {
+      return false;
+    }
+    lastDefragmentNs = world.nanoTime();
+    return volume.defragment();
   }
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */

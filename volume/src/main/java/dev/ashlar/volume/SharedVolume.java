@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
@@ -30,6 +31,7 @@ final class SharedVolume implements BlockDevice {
   private final long inode;
   private final LongSupplier memoryBytes;
   private final ClientRegistration registration;
+  private final FragmentedRanges fragmented;
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
 
@@ -65,14 +67,16 @@ final class SharedVolume implements BlockDevice {
       long inode,
       LongSupplier memoryBytes,
       ClientRegistration registration,
+      FragmentedRanges fragmented,
       CompletableFuture<String> revoked) {
+    this.fragmented = fragmented;
     this.attacher = attacher;
     this.name = name;
     this.inode = inode;
     this.memoryBytes = memoryBytes;
     this.registration = registration;
     this.revoked = revoked;
-    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes);
+    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes, fragmented);
   }
 
   /** Learns the current size, and checks that the volume is readable. */
@@ -211,7 +215,7 @@ final class SharedVolume implements BlockDevice {
         return false;
       }
       follower.release();
-      writer = attacher.serve(name, log, memoryBytes, false);
+      writer = attacher.serve(name, log, memoryBytes, false, fragmented);
       LOG.info("Attached {} for writing", name);
       return true;
     } finally {
@@ -258,6 +262,10 @@ final class SharedVolume implements BlockDevice {
       throw new AshlarException(
           ErrorCode.LEASE_LOST, name.title() + " is no longer served here: " + revoked.join());
     }
+  }
+
+  boolean holdsLease() {
+    return writer != null;
   }
 
   /** Notices a takeover while the clients are idle. */

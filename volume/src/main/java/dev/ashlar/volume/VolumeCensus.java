@@ -7,12 +7,10 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.log.Footer;
-import dev.ashlar.volume.log.LogEntry;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -136,12 +134,11 @@ final class VolumeCensus {
     try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
       log.checkEnd();
       Footer last = Footer.readLast(log);
-      List<LogEntry> batch = last.entries();
+
       entry.sizeBytes = last.volumeBytes();
       entry.usedBytes = last.mappedBlocks() * BLOCK_BYTES;
       entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;
-      entry.endsWithCheckpoint =
-          !batch.isEmpty() && batch.getLast().kind() == LogEntry.Kind.MANIFEST;
+      entry.endsWithCheckpoint = last.endsCheckpoint();
       entry.origin = catalog.attribute(entry.file.inode(), Catalog.ORIGIN).orElse("");
       entry.readBytes = log.size();
     }

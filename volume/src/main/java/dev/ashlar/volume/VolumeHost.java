@@ -28,6 +28,7 @@ public final class VolumeHost {
 
   final Volumes volumes;
   final boolean writeThrough;
+  final IdleDefragmenter defragmenter;
   final AtomicBoolean flushFailed = new AtomicBoolean();
   private final World world;
   private final long memoryBytes;
@@ -55,6 +56,7 @@ public final class VolumeHost {
     this.writeThrough = writeThrough;
     attacher = volumes.attacher();
     world = attacher.catalog().world;
+    defragmenter = new IdleDefragmenter(attacher.catalog(), this::memoryShare);
   }
 
   /**

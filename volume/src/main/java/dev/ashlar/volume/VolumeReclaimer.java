@@ -153,7 +153,7 @@ public final class VolumeReclaimer {
       volume.setFreeSpace(space);
       volume.setSharedLogBytes(catalog.sharedLogBytes(entry.name, log.inode()));
       Deadline deadline = new Deadline(world, SLICE);
-      // A victim is read from its end, so a slice must not stop within one.
+      // The next slice would start a victim over, so this one must not stop within it.
       boolean more = true;
       while (more && (!deadline.expired() || volume.isCopying())) {
         more = volume.clean(true);

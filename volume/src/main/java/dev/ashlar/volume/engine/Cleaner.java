@@ -4,17 +4,12 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.volume.log.Footer;
-import dev.ashlar.volume.log.LogEntry;
-import dev.ashlar.volume.log.LogTail;
 import dev.ashlar.volume.log.LogWriter;
-import dev.ashlar.volume.map.BlockMap;
-import dev.ashlar.volume.map.Extent;
-import java.nio.ByteBuffer;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,12 +43,7 @@ final class Cleaner {
 
   private final Set<Long> unreadable = ConcurrentHashMap.newKeySet();
   private volatile long sharedEnd;
-  private ByteBuffer window = ByteBuffer.allocate(0);
-
-  /** The part of the current victim that remains to be copied. It is processed backwards. */
-  private long victimStart;
-
-  private long victimEnd;
+  private @Nullable SegmentCopy copy;
 
   /** Freed blocks that have not become credit yet. */
   private long freed;
@@ -70,7 +60,7 @@ final class Cleaner {
   boolean isCopying() {
     stepLock.lock();
     try {
-      return victimEnd > victimStart;
+      return copy != null;
     } finally {
       stepLock.unlock();
     }
@@ -107,8 +97,8 @@ final class Cleaner {
   boolean step(boolean idle) throws AshlarException {
     stepLock.lock();
     try {
-      if (victimEnd > victimStart) {
-        copyWindow();
+      if (copy != null) {
+        advance(copy);
         return true;
       }
       return chooseWork(idle);
@@ -120,6 +110,11 @@ final class Cleaner {
   /** Whether cleaning, or the deletions that it has caused, will soon free over two segments. */
   boolean expectsSpace() throws AshlarException {
     return policy().expectsSpace();
+  }
+
+  /** Whether the cluster can afford garbage that no client has asked for. */
+  boolean hasSpaceToSpare() throws AshlarException {
+    return !policy().isShortOfSpace();
   }
 
   private CleaningPolicy policy() throws AshlarException {
@@ -140,9 +135,7 @@ final class Cleaner {
       startVictim(policy.victim());
       return true;
     }
-    if (idle) {
-      window = ByteBuffer.allocate(0);
-    }
+
     return false;
   }
 
@@ -158,91 +151,26 @@ final class Cleaner {
     if (state.source.size() < end * BLOCK_BYTES) {
       writer.flush();
     }
-    victimStart = victim;
-    victimEnd = end;
+    copy = end > victim ? new SegmentCopy(state, writer, victim, end) : null;
   }
 
-  /** Reads the end of the victim, at least one whole batch, and copies its live blocks. */
-  private void copyWindow() throws AshlarException {
-    long start = Math.max(victimStart, victimEnd - LogTail.MAX_BATCH_BLOCKS - 1);
-    int bytes = (int) (victimEnd - start) * BLOCK_BYTES;
-    if (window.capacity() < bytes) {
-      window = ByteBuffer.allocate(bytes);
-    }
+  private void advance(SegmentCopy current) throws AshlarException {
     try {
-      state.source.read(start * BLOCK_BYTES, window.clear().limit(bytes));
-      if (!state.locked(() -> state.segments.hasLiveBlocks(victimStart))) {
-        victimEnd = victimStart;
-      }
-      while (victimEnd > start) {
-        Footer footer = Footer.decode(windowBlocks(victimEnd - 1 - start, 1), victimEnd - 1);
-        if (footer.start() < start) {
-          break;
-        }
-        int copied = copyBatch(footer, start);
-        // Obsolete pages earn no credit, because cleaning itself keeps producing them.
-        boolean hasMapPages =
-            footer.entries().stream().anyMatch(e -> e.kind() == LogEntry.Kind.MAP_PAGE);
-        freed += hasMapPages ? 0 : victimEnd - footer.start() - copied;
-        long earned = freed / FREED_PER_CREDIT;
-        freed %= FREED_PER_CREDIT;
-        credit.updateAndGet(now -> now > state.config.batchBlocks() ? now : now + earned);
-        victimEnd = footer.start();
-      }
+      freed += current.step();
+      long earned = freed / FREED_PER_CREDIT;
+      freed %= FREED_PER_CREDIT;
+      credit.updateAndGet(now -> now > state.config.batchBlocks() ? now : now + earned);
+      copy = current.isDone() ? null : current;
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.DATA_LOST && e.code() != ErrorCode.CORRUPT) {
         throw e;
       }
       LOG.error(
           "Cannot clean the segment at byte {}, keeping it: {}",
-          victimStart * BLOCK_BYTES,
+          current.segment() * BLOCK_BYTES,
           e.getMessage());
-      unreadable.add(victimStart);
-      victimEnd = victimStart;
+      unreadable.add(current.segment());
+      copy = null;
     }
-  }
-
-  private ByteBuffer windowBlocks(long first, int count) {
-    return window.slice((int) first * BLOCK_BYTES, count * BLOCK_BYTES);
-  }
-
-  /** Returns the number of live blocks. */
-  private int copyBatch(Footer footer, long windowStart) throws AshlarException {
-    writer.makeRoom();
-    int copied = 0;
-    long next = footer.start();
-    for (LogEntry entry : footer.entries()) {
-      long position = next;
-      copied +=
-          switch (entry.kind()) {
-            case DATA -> state.locked(() -> copyData(entry, position, windowStart));
-            case MAP_PAGE -> state.locked(() -> copyPage(entry, position));
-            case TRIM, MANIFEST -> 0;
-          };
-      next += entry.payloadBlocks();
-    }
-    return copied;
-  }
-
-  private int copyData(LogEntry entry, long position, long windowStart) throws AshlarException {
-    int copied = 0;
-    for (int done = 0; done < entry.count(); ) {
-      long block = entry.block() + done;
-      BlockMap.Cursor cursor = state.map.seek(block);
-      Extent current = cursor.extent(entry.count() - done);
-      int count = current.count();
-      if (current.position() == position + done) {
-        count = state.put(cursor, block, count, windowBlocks(position + done - windowStart, count));
-        copied += count;
-      }
-      done += count;
-    }
-    return copied;
-  }
-
-  private int copyPage(LogEntry entry, long position) throws AshlarException {
-    boolean live = state.map.relocatePage(entry.level(), entry.block(), position);
-    state.afterChange();
-    return live ? entry.count() : 0;
   }
 }

@@ -38,8 +38,13 @@ public final class Volume implements BlockDevice {
   private final ReentrantLock rebuildLock = new ReentrantLock();
   private boolean rebuildsLostPages;
   private final @Nullable WritePath writePath;
+  private volatile FragmentedRanges fragmented = new FragmentedRanges();
 
-  private record WritePath(LogWriter writer, Cleaner cleaner, FullClusterAdmission admission) {}
+  private record WritePath(
+      LogWriter writer,
+      Cleaner cleaner,
+      FullClusterAdmission admission,
+      Defragmenter defragmenter) {}
 
   Volume(VolumeState state, @Nullable LogFile file) {
     this.state = state;
@@ -51,7 +56,12 @@ public final class Volume implements BlockDevice {
           new LogWriter(
               file, state.tail, state.segments, state.lock, config::bufferBytes, config.clock());
       Cleaner cleaner = new Cleaner(state, writer);
-      writePath = new WritePath(writer, cleaner, new FullClusterAdmission(state, writer, cleaner));
+      writePath =
+          new WritePath(
+              writer,
+              cleaner,
+              new FullClusterAdmission(state, writer, cleaner),
+              new Defragmenter(state, writer, cleaner));
     }
   }
 
@@ -179,14 +189,17 @@ public final class Volume implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    var _ =
+    int jumps =
         query(
-            offset,
-            target.remaining(),
-            current -> {
-              new VolumeReader(current).read(offset, target);
-              return true;
-            });
+            offset, target.remaining(), current -> new VolumeReader(current).read(offset, target));
+    fragmented.recordRead(offset, target.remaining(), jumps, state.config.clock().getAsLong());
+  }
+
+  /**
+   * Makes reads and {@link #defragment} use ranges that are shared with other views of this volume.
+   */
+  public void track(FragmentedRanges ranges) {
+    fragmented = ranges;
   }
 
   @Override
@@ -393,6 +406,14 @@ public final class Volume implements BlockDevice {
    */
   public boolean clean(boolean idle) throws AshlarException {
     return writable().cleaner.step(idle);
+  }
+
+  /**
+   * Rewrites up to 1 MiB that was read sequentially and is fragmented. Returns false if there is
+   * nothing to do. For one thread, which must {@link #clean} first.
+   */
+  public boolean defragment() throws AshlarException {
+    return writable().defragmenter.step(fragmented);
   }
 
   /** Releases memory that an idle volume does not need. */

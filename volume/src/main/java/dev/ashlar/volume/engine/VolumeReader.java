@@ -22,8 +22,8 @@ final class VolumeReader {
     this.state = state;
   }
 
-  /** Fills {@code target} without moving its position. */
-  void read(long offset, ByteBuffer target) throws AshlarException {
+  /** Fills {@code target} without moving its position. Returns the number of jumps in the log. */
+  int read(long offset, ByteBuffer target) throws AshlarException {
     List<Fragment> fragments = new ArrayList<>();
     for (int done = 0; done < target.remaining(); ) {
       long at = offset + done;
@@ -47,6 +47,17 @@ final class VolumeReader {
       done += length;
     }
     fetchAll(fragments);
+    int jumps = 0;
+    for (int i = 1; i < fragments.size(); i++) {
+      Fragment before = fragments.get(i - 1);
+      jumps += isJump(before.logOffset + before.target.limit(), fragments.get(i).logOffset) ? 1 : 0;
+    }
+    return jumps;
+  }
+
+  /** Whether a reader that has reached one byte offset of the log must seek to get to the next. */
+  static boolean isJump(long reached, long next) {
+    return next < reached || next - reached > BLOCK_BYTES; // a footer may lie between them
   }
 
   private void fetchAll(List<Fragment> fragments) throws AshlarException {
@@ -71,7 +82,7 @@ final class VolumeReader {
             stored.stream()
                 .filter(part -> !state.segments.contains(part.logOffset / BLOCK_BYTES))
                 .toList())) {
-      read(reclaimed.volumeOffset, reclaimed.target.rewind());
+      var _ = read(reclaimed.volumeOffset, reclaimed.target.rewind());
     }
   }
 

@@ -125,6 +125,27 @@ final class VolumeState {
     return count;
   }
 
+  /**
+   * Appends again those blocks of {@code data} that the map still has at {@code position}, and
+   * returns how many.
+   */
+  int relocate(long block, long position, ByteBuffer data) throws AshlarException {
+    int total = data.remaining() / BLOCK_BYTES;
+    int copied = 0;
+    for (int done = 0; done < total; ) {
+      BlockMap.Cursor cursor = map.seek(block + done);
+      Extent current = cursor.extent(total - done);
+      int count = current.count();
+      if (current.position() == position + done) {
+        count =
+            put(cursor, block + done, count, data.slice(done * BLOCK_BYTES, count * BLOCK_BYTES));
+        copied += count;
+      }
+      done += count;
+    }
+    return copied;
+  }
+
   /** Unmaps up to {@code wanted} blocks and returns how many. Logs nothing for a gap. */
   int unmap(long block, long wanted) throws AshlarException {
     BlockMap.Cursor cursor = map.seek(block);

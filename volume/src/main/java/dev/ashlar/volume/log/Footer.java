@@ -44,6 +44,11 @@ public record Footer(
     return position - entries.stream().mapToLong(LogEntry::payloadBlocks).sum();
   }
 
+  /** Whether the batch ends with a manifest, as the last one of a detached volume does. */
+  public boolean endsCheckpoint() {
+    return !entries.isEmpty() && entries.getLast().kind() == LogEntry.Kind.MANIFEST;
+  }
+
   byte[] encode() {
     byte[] bytes = new byte[BLOCK_BYTES];
     ByteBuffer out = ByteBuffer.wrap(bytes);

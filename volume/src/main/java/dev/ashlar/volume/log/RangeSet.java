@@ -39,6 +39,21 @@ public final class RangeSet {
     return endByStart.isEmpty();
   }
 
+  public int rangeCount() {
+    return endByStart.size();
+  }
+
+  /** Removes and returns the lowest offset of a set that is not empty. */
+  public long removeFirst() {
+    Map.Entry<Long, Long> first = endByStart.pollFirstEntry();
+    add(first.getKey() + 1, first.getValue());
+    return first.getKey();
+  }
+
+  public void clear() {
+    endByStart.clear();
+  }
+
   public boolean overlaps(long start, long end) {
     return lastBefore(end) >= start;
   }

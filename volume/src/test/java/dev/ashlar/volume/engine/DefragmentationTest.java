@@ -1,0 +1,168 @@
+package dev.ashlar.volume.engine;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+final class DefragmentationTest {
+  private static final int MIB = 1 << 20;
+  private static final int SIZE = 8 * MIB;
+  private static final int READ_BYTES = 128 << 10;
+
+  private final VolumeConfig config =
+      new VolumeConfig(
+          2048, 256, 512, 1024, () -> 8 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {});
+  private final byte[] model = new byte[SIZE];
+  private final SplittableRandom random = new SplittableRandom(1);
+  private final MemoryLog log = new MemoryLog();
+  private Volume volume;
+
+  @BeforeEach
+  void fill() throws AshlarException {
+    volume = Volume.create(log, SIZE, config);
+    write(0, SIZE);
+    volume.flush();
+  }
+
+  private void write(int offset, int length) throws AshlarException {
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    System.arraycopy(bytes, 0, model, offset, length);
+    volume.write(offset, ByteBuffer.wrap(bytes));
+  }
+
+  /** Overwrites this share of the blocks in a range, in random order. */
+  private void age(int offset, int length, int percent) throws AshlarException {
+    List<Integer> blocks =
+        new ArrayList<>(IntStream.range(0, length / BLOCK_BYTES).boxed().toList());
+    Collections.shuffle(blocks, random);
+    for (int block : blocks.subList(0, blocks.size() * percent / 100)) {
+      write(offset + block * BLOCK_BYTES, BLOCK_BYTES);
+    }
+    volume.flush();
+  }
+
+  private void check(Volume source, int offset, int length, int requestBytes)
+      throws AshlarException {
+    ByteBuffer read = ByteBuffer.allocate(requestBytes);
+    for (int at = offset; at < offset + length; at += requestBytes) {
+      source.read(at, read);
+      assertEquals(ByteBuffer.wrap(model, at, requestBytes), read, "at " + at);
+    }
+  }
+
+  /**
+   * The requests that a new reader sends to the log for a range. Memory is too short for
+   * read-ahead.
+   */
+  private int requests(int offset, int length) throws AshlarException {
+    volume.checkpoint();
+    MemoryLog copy = log.committed();
+    Volume reader = Volume.openReadOnly(copy, config);
+    AtomicInteger count = new AtomicInteger();
+    copy.hook = _ -> count.incrementAndGet();
+    check(reader, offset, length, MIB);
+    return count.get();
+  }
+
+  /** Returns the bytes that defragmentation has appended. */
+  private long defragment() throws AshlarException {
+    long before = log.blocksWritten;
+    while (volume.defragment()) {
+      volume.flush();
+      check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
+    }
+    return (log.blocksWritten - before) * BLOCK_BYTES;
+  }
+
+  @Test
+  void onlyWhatWasReadSequentiallyIsRewrittenAndOnlyOnce() throws AshlarException {
+    age(0, SIZE, 20);
+    check(volume, 0, SIZE / 2, READ_BYTES);
+    check(volume, SIZE / 2, SIZE / 2, BLOCK_BYTES);
+    assertEquals(SIZE / 2 / MIB, defragment() / MIB);
+    assertTrue(requests(0, SIZE / 2) < 20);
+    assertTrue(requests(SIZE / 2, SIZE / 2) > 300);
+    check(volume, 0, SIZE / 2, READ_BYTES);
+    assertEquals(0, defragment());
+  }
+
+  @Test
+  void holesAreKeptAndAreNoReasonToRewriteAgain() throws AshlarException {
+    age(0, SIZE, 20);
+    for (int at = 0; at < SIZE; at += 5 * BLOCK_BYTES) {
+      volume.trim(at, BLOCK_BYTES);
+      Arrays.fill(model, at, at + BLOCK_BYTES, (byte) 0);
+    }
+    check(volume, 0, SIZE, MIB);
+    assertTrue(defragment() > SIZE / 2);
+    assertFalse(volume.allocation(5 * BLOCK_BYTES, BLOCK_BYTES).allocated());
+    check(volume, 0, SIZE, MIB);
+    assertEquals(0, defragment());
+  }
+
+  @Test
+  void aWriteOrTrimDuringTheCopyWins() throws AshlarException {
+    age(0, MIB, 20);
+    check(volume, 0, MIB, MIB);
+    log.hook =
+        _ -> {
+          log.hook = _ -> {};
+          write(3 * BLOCK_BYTES, 40 * BLOCK_BYTES);
+          volume.trim(MIB / 2, MIB / 4);
+          Arrays.fill(model, MIB / 2, 3 * MIB / 4, (byte) 0);
+        };
+    assertTrue(defragment() > MIB / 2);
+  }
+
+  @Test
+  void dataThatASnapshotMostlySharesStaysWhereItIs() throws AshlarException {
+    volume.setSharedLogBytes(log.size());
+    age(0, SIZE / 2, 70);
+    age(SIZE / 2, MIB, 80);
+    check(volume, 0, SIZE, MIB);
+    assertEquals(1, defragment() / MIB);
+    assertTrue(requests(SIZE / 2, MIB) < 10);
+  }
+
+  @Test
+  void nothingIsRewrittenWhileSpaceIsShort() throws AshlarException {
+    age(0, SIZE, 20);
+    check(volume, 0, SIZE, MIB);
+    volume.setFreeSpace(new FreeSpace(1000L * MIB, 130 * MIB, 140 * MIB));
+    assertEquals(0, defragment());
+  }
+
+  @Test
+  void theCleanerCopiesInAddressOrder() throws AshlarException {
+    volume.trim(0, SIZE);
+    Arrays.fill(model, (byte) 0);
+    while (volume.clean(true)) {
+      volume.flush();
+    }
+    int length = 64 * BLOCK_BYTES;
+    for (int at = length - BLOCK_BYTES; at >= 0; at -= BLOCK_BYTES) {
+      write(at, BLOCK_BYTES);
+      volume.flush();
+    }
+    int scattered = requests(0, MIB);
+    while (volume.clean(true)) {
+      volume.flush();
+    }
+    assertTrue(scattered >= 64, scattered + " requests before");
+    assertTrue(requests(0, MIB) < 5);
+  }
+}
