@@ -5,6 +5,7 @@ import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -110,6 +111,35 @@ final class BenchCluster implements AutoCloseable {
   /** Flushes the local file system, so that earlier writes do not affect the next measurement. */
   void sync() throws IOException {
     execute(List.of("sync", "-f", dir.toString()));
+  }
+
+  /** Evicts the files in a directory from the page cache. */
+  void evict(Path directory) throws IOException {
+    sync();
+    execute(
+        List.of(
+            "find",
+            directory.toString(),
+            "-ignore_readdir_race",
+            "-type",
+            "f",
+            "-exec",
+            "dd",
+            "if={}",
+            "iflag=nocache",
+            "count=0",
+            "status=none",
+            ";"));
+  }
+
+  /** Empties the page cache: all of it as root, otherwise of this cluster's files. */
+  void dropCaches() throws IOException {
+    try {
+      sync();
+      Files.writeString(Path.of("/proc/sys/vm/drop_caches"), "3", StandardOpenOption.WRITE);
+    } catch (IOException e) {
+      evict(dir);
+    }
   }
 
   /** Sends a signal, STOP or CONT, to a server. */

@@ -1,6 +1,8 @@
 package dev.ashlar.bench;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,14 +16,16 @@ final class BenchGateway implements AutoCloseable {
 
   private final Settings settings;
   private final BenchCluster cluster;
-  private final Path socket;
+  private final int port;
   private final Process process;
   private int jobs;
 
   BenchGateway(Settings settings, BenchCluster cluster) throws IOException, InterruptedException {
     this.settings = settings;
     this.cluster = cluster;
-    socket = settings.dir().resolve("nbd.sock").toAbsolutePath();
+    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      port = free.getLocalPort();
+    }
     Path log = settings.dir().resolve("nbd.log");
     process =
         new ProcessBuilder(
@@ -29,13 +33,13 @@ final class BenchGateway implements AutoCloseable {
                 "nbd",
                 "--cluster",
                 cluster.address(),
-                "--socket",
-                socket.toString())
+                "--listen",
+                "127.0.0.1:" + port)
             .redirectErrorStream(true)
             .redirectOutput(log.toFile())
             .start();
     long start = System.nanoTime();
-    while (!Files.exists(socket)) {
+    while (!Files.readString(log).contains("Serving volumes")) {
       if (process.waitFor(50, TimeUnit.MILLISECONDS)
           || System.nanoTime() - start > START_TIMEOUT.toNanos()) {
         process.destroyForcibly();
@@ -50,7 +54,7 @@ final class BenchGateway implements AutoCloseable {
             List.of(
                 "--ioengine=nbd",
                 "--randseed=" + ++jobs,
-                "--uri=nbd+unix:///" + volume + "?socket=" + socket));
+                "--uri=nbd://127.0.0.1:" + port + "/" + volume));
     job.addAll(List.of(options.split(" ", -1)));
     ResourceUsage servers = cluster.usage();
     ResourceUsage gateway = usage();

@@ -17,6 +17,7 @@ final class Fio {
   private static final int WRITE_SECTION = 46;
   private static final int KIB_PER_SECOND = 1;
   private static final int IOPS = 2;
+  private static final int MAX_LATENCY = 9;
   private static final int PERCENTILES = 12;
 
   private Fio() {}
@@ -52,12 +53,20 @@ final class Fio {
             .findFirst()
             .orElseThrow(() -> new IOException("fio printed no result"))
             .split(";", -1);
-    int section = columns[WRITE_SECTION].equals("0") ? READ_SECTION : WRITE_SECTION;
+    int section =
+        number(columns[WRITE_SECTION]) > number(columns[READ_SECTION])
+            ? WRITE_SECTION
+            : READ_SECTION;
     return Result.of(name)
-        .with("IOPS", number(columns[section + IOPS]))
-        .with("MB/s", number(columns[section + KIB_PER_SECOND]) * 1024 / 1e6)
+        .with("IOPS", total(columns, IOPS))
+        .with("MB/s", total(columns, KIB_PER_SECOND) * 1024 / 1e6)
         .with("p50-ms", number(columns[section + PERCENTILES]) / 1000)
-        .with("p99-ms", number(columns[section + PERCENTILES + 1]) / 1000);
+        .with("p99-ms", number(columns[section + PERCENTILES + 1]) / 1000)
+        .with("max-ms", number(columns[section + MAX_LATENCY]) / 1000);
+  }
+
+  private static double total(String[] columns, int offset) {
+    return number(columns[READ_SECTION + offset]) + number(columns[WRITE_SECTION + offset]);
   }
 
   private static double number(String column) {

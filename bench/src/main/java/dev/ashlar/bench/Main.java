@@ -35,16 +35,19 @@ public final class Main {
   // Not among the default cases: these need fio and have their own default cluster.
   private static final String MOUNT = "mount";
   private static final String VOLUME = "volume";
+  private static final String VOLUME_SPACE = "volume-space";
   private static final String MOUNT_FSYNC = "mount-fsync";
   private static final String VOLUME_FSYNC = "volume-fsync";
-  private static final List<String> FIO_CASES = List.of(VOLUME, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
+  private static final List<String> FIO_CASES =
+      List.of(VOLUME, VOLUME_SPACE, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
 
   private static final String SCALE = "scale";
 
   private static final String USAGE =
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
-             ashlar bench volume [OPTIONS]         measure volumes over NBD; needs fio
+             ashlar bench volume [OPTIONS]         run the work of a VM or database over NBD; needs fio
+             ashlar bench volume-space [OPTIONS]   measure space after overwrites, and the gateway's memory
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
@@ -58,15 +61,15 @@ public final class Main {
       failover (the leading master is killed), start, machine (the hardware limits for put, get
       and sync). The default is all of them.
 
-        --size MIB       size of the large file or the volume, default 1024
+        --size MIB       size of the large file or the volume, default 1024; for volume 2048
         --files N        number of small files, default 2000; scale: the larger size, default 10000000
         --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
-        --seconds N      volume, mount: duration of each timed workload, default 10; scale: idle time, default 60
-        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
+        --seconds N      volume, mount: duration of a timed workload, default 12 and 10; scale: idle time, default 60
+        --writes N       volume-space: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume and mount 6; for scale and metrics 3
+        --servers N      default 10; for volume 7; for mount 6; for scale and metrics 3
         --policy P       default rs-6-3; for volume and mount rs-4-2; for scale and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          directory of the cluster, default a temporary directory
@@ -145,10 +148,11 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-space, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
+      boolean volume = cases.contains(VOLUME);
       if (fio && !Fio.isInstalled()) {
         throw new ParseException("This benchmark needs fio; install the package of that name");
       }
@@ -162,15 +166,23 @@ public final class Main {
               program,
               dir,
               number(line, "masters", 3),
-              number(line, "servers", scale || metrics ? 3 : fio ? 6 : 10),
+              number(
+                  line,
+                  "servers",
+                  scale || metrics ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio ? 6 : 10),
               line.getOptionValue(
                   "policy", scale || metrics ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
-              (long) number(line, "size", 1024) << 20,
+              (long) number(line, "size", volume ? VolumeCase.DEFAULT_MIB : 1024) << 20,
               number(line, "files", scale ? ScaleCase.DEFAULT_FILES : 2000),
               number(line, "threads", 8),
               number(line, "repeat", 3),
-              number(line, "seconds", scale ? ScaleCase.DEFAULT_IDLE_SECONDS : 10),
+              number(
+                  line,
+                  "seconds",
+                  scale
+                      ? ScaleCase.DEFAULT_IDLE_SECONDS
+                      : volume ? VolumeCase.DEFAULT_SECONDS : 10),
               number(line, "writes", 1_000_000),
               number(line, "tree", 500_000));
     } catch (ParseException e) {
@@ -216,7 +228,9 @@ public final class Main {
     }
     Path source = Files.createTempFile("ashlar-bench", ".source");
     Files.delete(source);
-    BasicCases.makeSource(source, settings.bytes());
+    if (!Set.of(VOLUME, VOLUME_SPACE).containsAll(cases)) {
+      BasicCases.makeSource(source, settings.bytes());
+    }
     try (BenchCluster cluster = BenchCluster.start(settings)) {
 
       BasicCases all = new BasicCases(settings, cluster, out, source);
@@ -237,7 +251,8 @@ public final class Main {
           case MOUNT -> new MountCase(settings, cluster, out).run(source);
           case MOUNT_FSYNC -> new MountCase(settings, cluster, out).runFsync(source);
           case VOLUME_FSYNC -> new VolumeCase(settings, cluster, out).runFsync(source);
-          case VOLUME -> new VolumeCase(settings, cluster, out).run(source);
+          case VOLUME -> new VolumeCase(settings, cluster, out).run();
+          case VOLUME_SPACE -> new VolumeSpaceCase(settings, cluster, out).run();
           default -> throw new IllegalStateException(c);
         }
       }

@@ -96,20 +96,7 @@ record MasterRestarts(Settings settings, BenchCluster cluster, AshlarFileSystem 
       }
     }
     Files.write(acknowledgementFile, bytes);
-    cluster.sync();
-    cluster.execute(
-        List.of(
-            "find",
-            master.toString(),
-            "-type",
-            "f",
-            "-exec",
-            "dd",
-            "if={}",
-            "iflag=nocache",
-            "count=0",
-            "status=none",
-            ";"));
+    cluster.evict(master);
   }
 
   private static int crc(byte[] content, int slot) {

@@ -1,24 +1,39 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.protocol.Policy;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
 
-/** Measures volumes with fio through an NBD gateway: speed, space after overwrites, and memory. */
+/**
+ * Runs the work of a virtual machine or database with fio through an NBD gateway. Each job is a new
+ * connection, and so starts with a cold map.
+ */
+@NullMarked
 final class VolumeCase {
+  static final int DEFAULT_MIB = 2048;
+  static final int DEFAULT_SECONDS = 12;
+  static final int DEFAULT_SERVERS = 7;
+
   private static final String VOLUME = "bench";
-  private static final String THIN_VOLUME = "bench-thin";
-  private static final int OVERWRITES = 3;
-  private static final Duration DELETION_WAIT = Duration.ofSeconds(10);
+  private static final String WRITE = "--rw=write --bs=1m --iodepth=8";
+  private static final String READ = "--rw=read --bs=1m --iodepth=8";
+  private static final String RANDOM_READ = "--rw=randread --bs=4k --iodepth=";
+  private static final String FLUSHED_WRITE = "--rw=randwrite --bs=4k --fsync=1";
 
   private final Settings settings;
   private final BenchCluster cluster;
   private final Consumer<Result> out;
+
+  @FunctionalInterface
+  private interface Jobs {
+    void run(BenchGateway gateway) throws IOException, InterruptedException;
+  }
 
   VolumeCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
     this.settings = settings;
@@ -26,85 +41,36 @@ final class VolumeCase {
     this.out = out;
   }
 
-  void run(Path source) throws IOException {
-    try {
-      try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
-        long otherBytes = diskBytes();
-        cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
-        sequential(gateway, source);
-        overwrite(gateway, otherBytes);
-        random(gateway);
-        out.accept(Result.of("volume gateway").with("peak-rss-MiB", gateway.peakResidentMib()));
+  void run() throws IOException {
+    cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
+    withGateway(gateway -> {
+      job(gateway, "fill (warm-up)", WRITE);
+      for (int i = 0; i < settings.repeat(); i++) {
+        freshVolume(gateway);
+        smallWrites(gateway);
+        agedVolume(gateway);
       }
-      cluster.run("volume", "rm", VOLUME);
-      thin();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
-    }
-  }
-
-  /**
-   * Alternates with put and get, so that both sides see the same machine. The first run is cold.
-   */
-  private void sequential(BenchGateway gateway, Path source)
-      throws IOException, InterruptedException {
-    for (int i = 0; i < settings.repeat(); i++) {
-      double put = rate(cluster.run("put", source.toString(), "/beside-volume"));
-      double get = rate(cluster.run("get", "/beside-volume", "-"));
-      Result write =
-          gateway.fio("volume sequential write", VOLUME, "--rw=write --bs=1m --iodepth=16");
-      out.accept(write.with("put-MB/s", put).with("of-put", write.figure("MB/s") / put));
-      Result read = gateway.fio("volume sequential read", VOLUME, "--rw=read --bs=1m --iodepth=16");
-      out.accept(read.with("get-MB/s", get).with("of-get", read.figure("MB/s") / get));
-    }
-    cluster.run("rm", "/beside-volume");
-  }
-
-  private double rate(BenchCluster.Timed command) {
-    return settings.bytes() / 1e6 / command.wallSeconds();
-  }
-
-  /** Each pass writes every block once, in a new random order, while the cleaner runs. */
-  private void overwrite(BenchGateway gateway, long otherBytes)
-      throws IOException, InterruptedException {
-    for (int pass = 1; pass <= OVERWRITES; pass++) {
-      out.accept(
-          gateway.fio(
-              "volume random overwrite, pass " + pass,
-              VOLUME,
-              "--rw=randwrite --bs=4k --iodepth=16"));
-    }
-    Policy policy = Policy.parse(settings.policy());
-    double encodedBytes = (double) settings.bytes() * policy.width() / policy.k();
-    Result space =
-        Result.of("volume space / encoded live data")
-            .with("at-once", (diskBytes() - otherBytes) / encodedBytes);
-    long seconds = Math.min(DELETION_WAIT.toSeconds(), settings.seconds());
-    TimeUnit.SECONDS.sleep(seconds);
-    out.accept(space.with("after-" + seconds + "-s", (diskBytes() - otherBytes) / encodedBytes));
-  }
-
-  /** Runs on the overwritten volume, which is fully fragmented and at its cleaning threshold. */
-  private void random(BenchGateway gateway) throws IOException, InterruptedException {
-    String timed = timed();
-    out.accept(
-        gateway.fio(
-            "volume 4 KiB writes, depth 16", VOLUME, timed + " --rw=randwrite --iodepth=16"));
-    out.accept(
-        gateway.fio("volume 4 KiB reads, depth 16", VOLUME, timed + " --rw=randread --iodepth=16"));
-    out.accept(
-        gateway.fio("volume 4 KiB reads, depth 1", VOLUME, timed + " --rw=randread --iodepth=1"));
-    flushedWrites(gateway);
+      out.accept(Result.of("volume gateway").with("peak-rss-MiB", gateway.peakResidentMib()));
+      stall(gateway, "chunk server", "server-1");
+      if (settings.masters() >= 3) {
+        stall(gateway, "leader", leader());
+      }
+    });
   }
 
   /** Measures only the flushed writes, on a fully written volume. */
   void runFsync(Path source) throws IOException {
     cluster.run("volume", "import", source.toString(), VOLUME);
-    try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
+    withGateway(gateway -> {
       for (int i = 0; i < settings.repeat(); i++) {
-        flushedWrites(gateway);
+        job(gateway, "flushed writes, depth 1", FLUSHED_WRITE + timed(1));
       }
+    });
+  }
+
+  private void withGateway(Jobs jobs) throws IOException {
+    try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
+      jobs.run(gateway);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("Interrupted", e);
@@ -112,48 +78,80 @@ final class VolumeCase {
     cluster.run("volume", "rm", VOLUME);
   }
 
-  private String timed() {
-    return "--bs=4k --norandommap --time_based --runtime=" + settings.seconds();
+  private void freshVolume(BenchGateway gateway) throws IOException, InterruptedException {
+    job(gateway, "sequential write", WRITE);
+    cold(gateway, "sequential read", READ);
+    cold(gateway, "128 KiB reads, depth 1", "--rw=read --bs=128k" + timed(1));
+    job(gateway, "4 KiB reads (warm-up)", RANDOM_READ + 16 + timed(1));
+    cold(gateway, "4 KiB reads, depth 16", RANDOM_READ + 16 + timed(1));
+    cold(gateway, "4 KiB reads, depth 1", RANDOM_READ + 1 + timed(1));
   }
 
-  private void flushedWrites(BenchGateway gateway) throws IOException, InterruptedException {
-    Result flushed =
-        gateway.fio(
-            "volume flushed writes, depth 1",
-            VOLUME,
-            timed() + " --rw=randwrite --iodepth=1 --fsync=1");
-    flushed.figures().keySet().removeIf(figure -> figure.endsWith("-ms")); // they exclude the flush
-    out.accept(flushed);
+  private void smallWrites(BenchGateway gateway) throws IOException, InterruptedException {
+    job(
+        gateway,
+        "flushed writes, depth 1",
+        FLUSHED_WRITE + " --ramp_time=" + seconds(1.25) + timed(1));
+    job(
+        gateway,
+        "70/30 mix, depth 16",
+        "--rw=randrw --rwmixread=70 --bs=8k --iodepth=16 --fsync=8 --ramp_time="
+            + seconds(0.4)
+            + timed(1));
+    job(gateway, "4 KiB writes, depth 16", "--rw=randwrite --bs=4k --iodepth=16" + timed(2.5));
   }
 
-  /** Scatters writes over 1 TiB through a new gateway. */
-  private void thin() throws IOException, InterruptedException {
-    cluster.run("volume", "create", THIN_VOLUME, "1t");
-    try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
-      Result result =
-          gateway.fio(
-              "volume 1 TiB, scattered writes",
-              THIN_VOLUME,
-              "--rw=randwrite --bs=4k --iodepth=16 --norandommap --io_size="
-                  + settings.scatteredWrites() * 4096L);
-      out.accept(
-          result
-              .with("writes", settings.scatteredWrites())
-              .with("peak-rss-MiB", gateway.peakResidentMib()));
+  private void agedVolume(BenchGateway gateway) throws IOException, InterruptedException {
+    String read = READ + " --runtime=" + seconds(5.0 / 3);
+    cold(gateway, "aged read", read);
+    TimeUnit.SECONDS.sleep(seconds(5));
+    cold(gateway, "aged read, after a pause", read);
+  }
+
+  /** Freezes a server in the middle of flushed writes. The longest write is the result. */
+  private void stall(BenchGateway gateway, String role, String server)
+      throws IOException, InterruptedException {
+    FutureTask<Boolean> freeze =
+        new FutureTask<>(() -> {
+          TimeUnit.SECONDS.sleep(seconds(0.4));
+          cluster.signal(server, "STOP");
+          return true;
+        });
+    Thread.startVirtualThread(freeze);
+    try {
+      job(gateway, "flushed writes, frozen " + role, FLUSHED_WRITE + timed(1.25));
+      var _ = freeze.get(); // bounded by the timeout of the command
+    } catch (ExecutionException e) {
+      throw new IOException("Cannot freeze " + server + ": " + e.getMessage(), e);
+    } finally {
+      freeze.cancel(true);
+      cluster.signal(server, "CONT");
     }
-    cluster.run("volume", "rm", THIN_VOLUME);
+    cluster.run("wait-healthy");
   }
 
-  /** The bytes that the local file system has allocated to the chunk servers. */
-  private long diskBytes() throws IOException {
-    Process du =
-        new ProcessBuilder("du", "-sk", settings.dir().resolve("servers").toString())
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
-            .start(); // files vanish while it runs
-    try (InputStream output = du.getInputStream()) {
-      return Long.parseLong(
-              new String(output.readAllBytes(), StandardCharsets.UTF_8).split("\t", -1)[0])
-          << 10;
+  private String leader() throws IOException {
+    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      return files.admin().status().leader();
     }
+  }
+
+  private void cold(BenchGateway gateway, String name, String options)
+      throws IOException, InterruptedException {
+    cluster.dropCaches();
+    job(gateway, name, options);
+  }
+
+  private void job(BenchGateway gateway, String name, String options)
+      throws IOException, InterruptedException {
+    out.accept(gateway.fio("volume " + name, VOLUME, options));
+  }
+
+  private String timed(double factor) {
+    return " --time_based --runtime=" + seconds(factor);
+  }
+
+  private long seconds(double factor) {
+    return Math.max(1, Math.round(factor * settings.seconds()));
   }
 }

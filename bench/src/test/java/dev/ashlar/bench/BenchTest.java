@@ -30,7 +30,14 @@ final class BenchTest {
   @Tag("extended")
   void volumeCaseRuns(@TempDir Path dir) throws Exception {
     assumeTrue(Fio.isInstalled() || "true".equals(System.getenv("CI")), "needs fio");
-    measure(dir, "volume", "--seconds", "1", "--writes", "1000");
+    measure(dir, "volume", "--seconds", "1");
+  }
+
+  @Test
+  @Tag("slow")
+  void volumeSpaceCaseRuns(@TempDir Path dir) throws Exception {
+    assumeTrue(Fio.isInstalled(), "needs fio");
+    measure(dir, "volume-space", "--seconds", "1", "--writes", "1000");
   }
 
   @Test
