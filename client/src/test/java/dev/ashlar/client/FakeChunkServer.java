@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +72,7 @@ final class FakeChunkServer implements AutoCloseable {
   private @Nullable RpcServer server;
   private final int port;
   private int writes;
+  final AtomicInteger refusedBatches = new AtomicInteger();
   private int reads;
   private int refusals;
   private Random random = new Random(0);
@@ -191,6 +193,10 @@ final class FakeChunkServer implements AutoCloseable {
           read(r, request);
         }
         case ChunkRequest.StatBlock s -> request.reply(stat(s));
+        case ChunkRequest.ReadBlocks _ -> { // as release 0.3.0 does
+          refusedBatches.incrementAndGet();
+          throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "unknown message");
+        }
         default ->
             throw new AshlarException(ErrorCode.INVALID, "not in this test: " + request.message());
       }

@@ -140,7 +140,7 @@ class VolumeHandoverTest {
   }
 
   @Test
-  void aGatewayDefragmentsWhatAClientOnlyReadAndYieldsToAWriter() throws IOException {
+  void aGatewayDefragmentsWhatAClientHasOnlyRead() throws IOException {
     rig.volume("create aged 8m");
     SplittableRandom random = new SplittableRandom(1);
     byte[] model = new byte[8 << 20];

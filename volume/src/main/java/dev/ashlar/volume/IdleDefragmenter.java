@@ -8,6 +8,7 @@ import dev.ashlar.volume.log.Footer;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -16,8 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Defragments the volumes that a gateway's clients have read without writing, one at a time, while
- * nobody uses them. It attaches as the background cleaner, so every writer takes the volume from it
- * at once. Thread-safe.
+ * nobody uses them. It attaches as the background cleaner, whose lease a writer breaks.
+ * Thread-safe.
  */
 @NullMarked
 final class IdleDefragmenter {
@@ -33,12 +34,18 @@ final class IdleDefragmenter {
   /**
    * A program that cannot break leases waits {@link Attacher#DETACH_WAIT} for the end of a slice.
    */
-  private static final Duration SLICE = Duration.ofSeconds(3);
+  private static final Duration SLICE = Duration.ofSeconds(2);
+
+  /** Cleaning comes first, and never ends in a volume that has unreadable segments. */
+  private static final int MAX_SLICES_WITHOUT_PROGRESS = 10;
+
+  private static final long STOP_TIMEOUT_MS = 10_000;
 
   /** Longer than the interval at which a waiting writer asks for the lease. */
   private static final long PAUSE_NS = 300_000_000;
 
-  private record Job(VolumeName name, long inode, FragmentedRanges ranges) {}
+  private record Job(
+      VolumeName name, long inode, FragmentedRanges ranges, AtomicInteger slicesWithoutProgress) {}
 
   private final Catalog catalog;
   private final World world;
@@ -47,6 +54,9 @@ final class IdleDefragmenter {
 
   /** By inode, in the order of their turns. A thread runs while this is not empty. */
   private final SequencedMap<Long, Job> jobs = new LinkedHashMap<>();
+
+  private World.@Nullable Running thread;
+  private volatile boolean stopped;
 
   IdleDefragmenter(Catalog catalog, LongSupplier memoryBytes) {
     this.catalog = catalog;
@@ -62,16 +72,31 @@ final class IdleDefragmenter {
   }
 
   synchronized void request(VolumeName name, long inode, FragmentedRanges ranges) {
+    if (stopped) {
+      return;
+    }
     if (jobs.isEmpty()) {
-      world.startLight("volume-defragmenter", this::run);
+      thread = world.start("volume-defragmenter", this::run);
     }
     if (jobs.size() < MAX_JOBS) {
-      jobs.putIfAbsent(inode, new Job(name, inode, ranges));
+      jobs.putIfAbsent(inode, new Job(name, inode, ranges, new AtomicInteger()));
+    }
+  }
+
+  /** Waits for the current slice to detach, which leaves the volume to the masters' cleaner. */
+  void stop() {
+    World.Running running;
+    synchronized (this) {
+      stopped = true;
+      running = thread;
+    }
+    if (running != null) {
+      var _ = running.join(STOP_TIMEOUT_MS);
     }
   }
 
   private void run() {
-    for (Job job = first(); job != null; ) {
+    for (Job job = first(); job != null && !stopped; ) {
       boolean more = false;
       try {
         more = isInUse(job) || slice(job);
@@ -118,6 +143,8 @@ final class IdleDefragmenter {
             ErrorCode.LEASE_LOST, "Its last writer has not detached, and may only be paused");
       }
     }
+    Deadline deadline = new Deadline(world, SLICE);
+    long progress = job.ranges.progress();
     LeasedLog log = attacher.tryLease(job.name, job.inode).orElse(null);
     if (log == null) {
       return true;
@@ -128,15 +155,25 @@ final class IdleDefragmenter {
     }
     AttachedVolume volume = attacher.serve(job.name, log, memoryBytes, false, job.ranges);
     try (volume) { // its maintenance threads do the work
-      Deadline deadline = new Deadline(world, SLICE);
+
       boolean working = true;
       while (working) {
-        working = deadline.pause() && !job.ranges.isEmpty() && !isInUse(job) && !volume.isFenced();
+        working =
+            !stopped
+                && deadline.pause()
+                && !job.ranges.isEmpty()
+                && !isInUse(job)
+                && !volume.isFenced();
       }
     } catch (AshlarException e) {
       if (!volume.isFenced()) {
         throw e;
       }
+    }
+    if (job.ranges.progress() > progress) {
+      job.slicesWithoutProgress.set(0);
+    } else if (job.slicesWithoutProgress.incrementAndGet() == MAX_SLICES_WITHOUT_PROGRESS) {
+      throw new AshlarException(ErrorCode.TIMEOUT, "It makes no progress");
     }
     return true;
   }

@@ -74,6 +74,8 @@ final class Maintenance {
   }
 
   void start() throws AshlarException {
+    volume.setClonedLogBytes(
+        catalog.attribute(log.inode(), Catalog.ORIGIN_BYTES).map(Long::parseLong).orElse(0L));
     refresh();
     threads.add(
         world.start(

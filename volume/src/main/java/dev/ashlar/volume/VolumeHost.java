@@ -166,4 +166,12 @@ public final class VolumeHost {
   public boolean takeFlushFailure() {
     return flushFailed.getAndSet(false);
   }
+
+  /**
+   * Ends the defragmentation of volumes without clients. Call before the cluster connection is
+   * closed.
+   */
+  public void stopBackgroundWork() {
+    defragmenter.stop();
+  }
 }

@@ -158,6 +158,7 @@ public final class NbdCommand implements CliCommand {
       throws IOException {
     var _ = exports.takeFlushFailure(); // earlier ones have been logged
     server.close();
+    exports.stopBackgroundWork();
     fs.close();
     if (exports.takeFlushFailure()) {
       throw new FailedException("A volume could not be flushed");

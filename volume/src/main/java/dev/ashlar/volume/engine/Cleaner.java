@@ -114,7 +114,7 @@ final class Cleaner {
 
   /** Whether the cluster can afford garbage that no client has asked for. */
   boolean hasSpaceToSpare() throws AshlarException {
-    return !policy().isShortOfSpace();
+    return policy().hasSpaceToSpare();
   }
 
   private CleaningPolicy policy() throws AshlarException {

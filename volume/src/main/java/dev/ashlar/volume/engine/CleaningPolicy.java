@@ -24,6 +24,7 @@ final class CleaningPolicy {
   private final int segmentFill;
   private final long free;
   private final double freeShare;
+  private final double freeShareAfterWrites;
   private final long available;
   private final long pendingRelease;
   private final long checkpointBlocks;
@@ -36,6 +37,7 @@ final class CleaningPolicy {
     available = state.space.available(full);
     free = full ? 0 : state.space.free();
     freeShare = full ? 0 : state.space.freeShare();
+    freeShareAfterWrites = full ? 0 : state.space.freeShareAfterWrites();
     pendingRelease = state.space.pendingRelease();
     checkpointBlocks = state.checkpointBlocks();
     // A copy that exhausted the reserve would block the trims behind it.
@@ -44,6 +46,10 @@ final class CleaningPolicy {
 
   boolean isShortOfSpace() {
     return 2 * freeShare < TARGET_GARBAGE_RATIO;
+  }
+
+  boolean hasSpaceToSpare() {
+    return 2 * freeShareAfterWrites >= TARGET_GARBAGE_RATIO;
   }
 
   long victim() {

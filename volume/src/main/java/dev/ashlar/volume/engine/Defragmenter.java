@@ -26,6 +26,7 @@ final class Defragmenter {
   private final VolumeState state;
   private final LogWriter writer;
   private final Cleaner cleaner;
+  private volatile long clonedEnd;
   private ByteBuffer buffer = ByteBuffer.allocate(0);
 
   private record Piece(long block, long position, int count) {}
@@ -34,6 +35,10 @@ final class Defragmenter {
     this.state = state;
     this.writer = writer;
     this.cleaner = cleaner;
+  }
+
+  void setClonedEnd(long position) {
+    clonedEnd = position;
   }
 
   /** Handles one unit. Returns false if there is none. While space is short, it drops them all. */
@@ -79,7 +84,7 @@ final class Defragmenter {
     }
     int shared =
         pieces.stream()
-            .filter(piece -> cleaner.isShared(piece.position))
+            .filter(piece -> piece.position < clonedEnd || cleaner.isShared(piece.position))
             .mapToInt(Piece::count)
             .sum();
     return jumps >= FragmentedRanges.MIN_JUMPS

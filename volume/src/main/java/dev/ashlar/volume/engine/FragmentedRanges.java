@@ -32,6 +32,7 @@ public final class FragmentedRanges {
   /** In units. */
   private final RangeSet fragmented = new RangeSet();
 
+  private long taken;
   private volatile @Nullable Long lastReadNs;
 
   /** Records a client's read, which had to jump this many times in the log. */
@@ -60,9 +61,15 @@ public final class FragmentedRanges {
 
   /** Removes the lowest unit, and returns its offset. */
   synchronized OptionalLong take() {
+    taken += fragmented.isEmpty() ? 0 : 1;
     return fragmented.isEmpty()
         ? OptionalLong.empty()
         : OptionalLong.of(fragmented.removeFirst() * UNIT_BYTES);
+  }
+
+  /** The number of units that have been handled. */
+  public synchronized long progress() {
+    return taken;
   }
 
   public synchronized boolean isEmpty() {

@@ -64,16 +64,31 @@ final class SpaceEstimate {
         : (double) free() * BLOCK_BYTES / Math.max(1, measured.capacityBytes());
   }
 
+  /**
+   * Like {@link #freeShare}, less what this volume has appended too recently for the measurements.
+   */
+  double freeShareAfterWrites() {
+    if (measured == null) {
+      return 1;
+    }
+    return (double) (free() - recentlyAppended())
+        * BLOCK_BYTES
+        / Math.max(1, measured.capacityBytes());
+  }
+
+  private long recentlyAppended() {
+    Totals before = measuredTotals();
+    return currentTotals().stored + currentTotals().punched - before.stored - before.punched;
+  }
+
   /** The blocks that can safely be appended now, including the reserve. */
   long available(boolean full) {
     if (measured == null) {
       return full ? nominalReserve : Integer.MAX_VALUE;
     }
-    Totals before = measuredTotals();
-    long appended =
-        currentTotals().stored + currentTotals().punched - before.stored - before.punched;
+
     long left = measured.freeWithReserveBytes() / BLOCK_BYTES;
-    return Math.max(0, full ? left - appended : left);
+    return Math.max(0, full ? left - recentlyAppended() : left);
   }
 
   /** The free blocks, including the reserve, once this volume's deletions have been carried out. */

@@ -202,6 +202,14 @@ public final class Volume implements BlockDevice {
     fragmented = ranges;
   }
 
+  /**
+   * Declares that the log was cloned at this length. Other clones may share that part even after
+   * the origin has been removed, so defragmentation spares it.
+   */
+  public void setClonedLogBytes(long offset) throws AshlarException {
+    writable().defragmenter.setClonedEnd(offset / BLOCK_BYTES);
+  }
+
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
     WritePath path = writable();

@@ -61,6 +61,11 @@ public final class VolumeExports implements Exports {
     return memoryBytes;
   }
 
+  /** See {@link VolumeHost#stopBackgroundWork}. */
+  public void stopBackgroundWork() {
+    host.stopBackgroundWork();
+  }
+
   /** Whether a volume has been detached without its final flush since the last call. */
   public boolean takeFlushFailure() {
     return host.takeFlushFailure();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -136,6 +137,47 @@ final class DefragmentationTest {
     check(volume, 0, SIZE, MIB);
     assertEquals(1, defragment() / MIB);
     assertTrue(requests(SIZE / 2, MIB) < 10);
+  }
+
+  @Test
+  void whatACloneHasFromItsOriginStaysWhereItIs() throws AshlarException {
+    age(0, SIZE, 20);
+    volume.setClonedLogBytes(log.size());
+    check(volume, 0, SIZE, MIB);
+    assertEquals(0, defragment());
+  }
+
+  @Test
+  void rewritingStopsBeforeAMeasurementShowsThatSpaceIsShort() throws AshlarException {
+    age(0, SIZE, 20);
+    check(volume, 0, SIZE, MIB);
+    volume.setFreeSpace(new FreeSpace(1000L * MIB, 142 * MIB, 150 * MIB));
+    assertEquals(2, defragment() / MIB);
+  }
+
+  @Test
+  void failuresAndCrashesDuringRewritingLoseNothing() throws AshlarException {
+    for (int round = 0; round < 5; round++) {
+      age(0, SIZE, 15);
+      check(volume, 0, SIZE, MIB);
+      log.hook =
+          operation -> {
+            if (random.nextInt(operation.equals("read") ? 200 : 4) == 0) {
+              throw new AshlarException(ErrorCode.UNAVAILABLE, operation);
+            }
+          };
+      for (boolean more = true; more; ) {
+        try {
+          more = volume.clean(true) || volume.defragment();
+          volume.flush();
+        } catch (AshlarException e) {
+          assertEquals(ErrorCode.UNAVAILABLE, e.code());
+          check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
+        }
+      }
+      log.hook = _ -> {};
+      check(volume, 0, SIZE, SIZE);
+    }
   }
 
   @Test

@@ -25,8 +25,8 @@ final class PunchRateTest {
 
   @Test
   void aBusyDiskPunchesAThirtiethOfItsBacklogASecond() {
-    assertEquals(1000 * MIB, punchedWhileBusy(3000 * MIB), 20 * MIB);
-    assertEquals(88 * MIB, punchedWhileBusy(200 * MIB), 2 * MIB, "but at least 8 MiB");
+    assertEquals(1000, (int) (punchedWhileBusy(3000 * MIB) / MIB), 20);
+    assertEquals(88, (int) (punchedWhileBusy(200 * MIB) / MIB), 2, "but at least 8 MiB");
   }
 
   @Test

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
+import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -175,10 +176,7 @@ final class JournalWriter {
                       replica.disk(), journal.token(), records + 1, crcs),
                   Unpooled.wrappedBuffer(record),
                   timeout)
-              .thenAccept(reply -> {
-                reply.close();
-                health.recordLatency(replica.server(), services.world().nanoTime() - sentNs);
-              });
+              .thenAccept(RpcReply::close);
     }
     try {
       var _ =

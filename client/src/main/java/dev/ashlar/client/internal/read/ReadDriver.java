@@ -63,7 +63,8 @@ final class ReadDriver implements AutoCloseable {
       services.stats().countRead();
       // A server builds the reply for a range token by itself.
       if (request.length() > ReadBlocks.MAX_BYTES
-          || request.range().place().token().rights() == BlockToken.READ_RANGES) {
+          || request.range().place().token().rights() == BlockToken.READ_RANGES
+          || !services.readHealth().takesBatches(request.place().server())) {
         sendTogether(List.of(request));
         continue;
       }
@@ -208,7 +209,11 @@ final class ReadDriver implements AutoCloseable {
       requests.forEach(request -> onOutcome(request, reply, error));
       return;
     }
-    // An older server refuses a batch, and any server ends one before the first read that fails.
+    if (error != null
+        && (error.code() == ErrorCode.UNSUPPORTED_VERSION || error.code() == ErrorCode.INVALID)) {
+      services.readHealth().recordRefusedBatch(requests.getFirst().place().server());
+    }
+    // A server may also end a batch before the first read that fails.
     for (BlockRequest request :
         requests.subList(reply == null ? 0 : split(requests, reply), requests.size())) {
       if (!request.range().closed() && !request.range().done()) {

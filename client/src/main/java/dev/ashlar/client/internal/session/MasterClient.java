@@ -364,7 +364,7 @@ public final class MasterClient implements AutoCloseable {
           lastFailure = e;
           checkRefused(master, e);
           if (TlsFailure.isRefusal(e)) {
-            outages.failed(e.getMessage());
+            outages.failed(String.valueOf(e.getMessage()));
             backOff(next(master), e);
             continue;
           }

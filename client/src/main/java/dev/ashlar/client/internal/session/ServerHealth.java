@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the recent latency and failures of chunk servers, to decide when a read is late and which
@@ -31,9 +32,13 @@ public final class ServerHealth {
   private static final long PROBE_INTERVAL_NS = 2_000 * MS;
 
   /**
-   * A writer waits this many times longer than a reader, because dropping a block costs a repair.
+   * A server that has refused a batch of reads is asked again after this time, in case it was
+   * upgraded.
    */
-  private static final int WRITE_PATIENCE_FACTOR = 8;
+  private static final long NO_BATCHES_NS = 60_000 * MS;
+
+  /** A writer waits many times the usual latency, because dropping a block costs a repair. */
+  private static final int WRITE_PATIENCE_FACTOR = 12;
 
   private static final long MIN_WRITE_PATIENCE_NS = 600 * MS;
 
@@ -50,6 +55,8 @@ public final class ServerHealth {
     private final long[] samples = new long[SAMPLES];
     private int count;
     private long lateNs = UNKNOWN_NS;
+    private long writePatienceNs = CEILING_NS;
+    private @Nullable Long refusedBatchNs;
     private long avoidUntilNs;
     private long avoidForNs;
 
@@ -62,6 +69,10 @@ public final class ServerHealth {
         long[] sorted = Arrays.copyOf(samples, Math.min(count, SAMPLES));
         Arrays.sort(sorted);
         long p95 = sorted[Math.min(sorted.length - 1, sorted.length * 95 / 100)];
+        writePatienceNs =
+            count < 3
+                ? CEILING_NS
+                : Math.clamp(WRITE_PATIENCE_FACTOR * p95, MIN_WRITE_PATIENCE_NS, CEILING_NS);
         lateNs = Math.clamp(p95 + p95 / 2, count < 8 ? UNKNOWN_NS : FLOOR_NS, CEILING_NS);
       }
     }
@@ -92,6 +103,18 @@ public final class ServerHealth {
 
     synchronized long lateNs() {
       return lateNs;
+    }
+
+    synchronized long writePatienceNs() {
+      return writePatienceNs;
+    }
+
+    synchronized void refusedBatch(long nowNs) {
+      refusedBatchNs = nowNs;
+    }
+
+    synchronized boolean takesBatches(long nowNs) {
+      return refusedBatchNs == null || nowNs - refusedBatchNs > NO_BATCHES_NS;
     }
   }
 
@@ -141,6 +164,15 @@ public final class ServerHealth {
    * unknown.
    */
   public long writePatienceNs(String address) {
-    return Math.clamp(WRITE_PATIENCE_FACTOR * lateNs(address), MIN_WRITE_PATIENCE_NS, CEILING_NS);
+    return server(address).writePatienceNs();
+  }
+
+  /** Records that a server is too old for batched reads. It logs a warning for each. */
+  public void recordRefusedBatch(String address) {
+    server(address).refusedBatch(nanoClock.getAsLong());
+  }
+
+  public boolean takesBatches(String address) {
+    return server(address).takesBatches(nanoClock.getAsLong());
   }
 }
