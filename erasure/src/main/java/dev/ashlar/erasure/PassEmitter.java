@@ -20,7 +20,7 @@ final class PassEmitter {
   private static final ClassDesc BYTES = vectorClass("ByteVector");
   private static final ClassDesc INTS = vectorClass("IntVector");
   private static final ClassDesc VECTOR = vectorClass("Vector");
-  private static final ClassDesc MASK = vectorClass("VectorMask");
+
   private static final ClassDesc SPECIES = vectorClass("VectorSpecies");
   private static final ClassDesc OPERATORS = vectorClass("VectorOperators");
   private static final ClassDesc BINARY = vectorClass("VectorOperators$Binary");
@@ -127,12 +127,12 @@ final class PassEmitter {
     return pop();
   }
 
-  /** In each byte, {@code test < 0 ? value : 0}. */
+  /**
+   * In each byte, {@code test < 0 ? value : 0}, for a value below 128. Two minima cost less than a
+   * comparison and a blend.
+   */
   int whereNegative(int test, int value, int zero) {
-    code.aload(zero).aload(value).aload(test).aload(zero);
-    code.invokevirtual(BYTES, "lt", MethodTypeDesc.of(MASK, VECTOR));
-    code.invokevirtual(BYTES, "blend", MethodTypeDesc.of(BYTES, VECTOR, MASK));
-    return pop();
+    return lanewise("UMIN", lanewise("MIN", test, zero), value);
   }
 
   /**
