@@ -22,6 +22,12 @@ import org.jspecify.annotations.Nullable;
  * task methods block.
  */
 final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
+  /**
+   * Writes wait behind each operation, and their clients give up on a disk that makes them wait
+   * long.
+   */
+  private static final int DELETIONS_PER_OPERATION = 32;
+
   private final DiskSet disks;
   private final Peers peers;
   private final RebuildLimits limits;
@@ -139,7 +145,14 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   @Override
   public long delete(Task.Delete task) throws AshlarException {
-    BlockReporter.await(world, disks.serving(task.disk()).delete(task.blocks()));
+    BlockStore disk = disks.serving(task.disk());
+    List<BlockKey> blocks = task.blocks();
+    for (int from = 0; from < blocks.size(); from += DELETIONS_PER_OPERATION) {
+      BlockReporter.await(
+          world,
+          disk.delete(
+              blocks.subList(from, Math.min(blocks.size(), from + DELETIONS_PER_OPERATION))));
+    }
     return 0;
   }
 

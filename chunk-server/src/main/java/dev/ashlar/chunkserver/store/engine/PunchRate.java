@@ -10,10 +10,10 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 final class PunchRate {
   /** The largest burst, and the lowest rate per second. */
-  static final int BURST_BYTES = 8 << 20;
+  static final int BURST_BYTES = 4 << 20;
 
-  private static final int BACKLOG_SECONDS = 30;
-  private static final long IDLE_NS = 500_000_000;
+  private static final int BACKLOG_SECONDS = 120;
+  private static final long IDLE_NS = 5_000_000_000L;
 
   private long lastNs;
   private long lastRequests;

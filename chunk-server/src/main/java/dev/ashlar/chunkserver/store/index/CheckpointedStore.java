@@ -308,7 +308,9 @@ final class CheckpointedStore implements OrderedStore {
 
     /** Returns false if nothing was visited and the scan must be repeated. */
     boolean run() throws IOException {
-      durable.committed().scan(from, prefix, this);
+      if (prefix.length == 0 || mayBeDurable(from)) {
+        durable.committed().scan(from, prefix, this);
+      }
       if (!stopped && start()) {
         while (!stopped && next != null) {
           visitChange(next, null);

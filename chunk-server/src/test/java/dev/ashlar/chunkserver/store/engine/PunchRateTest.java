@@ -24,16 +24,16 @@ final class PunchRateTest {
   }
 
   @Test
-  void aBusyDiskPunchesAThirtiethOfItsBacklogASecond() {
-    assertEquals(1000, (int) (punchedWhileBusy(3000 * MIB) / MIB), 20);
-    assertEquals(88, (int) (punchedWhileBusy(200 * MIB) / MIB), 2, "but at least 8 MiB");
+  void aBusyDiskSpreadsItsBacklogOverTwoMinutes() {
+    assertEquals(1000, (int) (punchedWhileBusy(12_000 * MIB) / MIB), 20);
+    assertEquals(44, (int) (punchedWhileBusy(200 * MIB) / MIB), 2, "but at least 4 MiB a second");
   }
 
   @Test
   void anIdleDiskIsNotLimited() {
     PunchRate rate = new PunchRate(0);
     assertEquals(PunchRate.BURST_BYTES, rate.allowance(TICK_NS, 1, 100 * MIB));
-    assertEquals(PunchRate.BURST_BYTES, rate.allowance(10 * TICK_NS, 1, 100 * MIB));
-    assertEquals(Long.MAX_VALUE, rate.allowance(11 * TICK_NS, 1, 100 * MIB));
+    assertEquals(PunchRate.BURST_BYTES, rate.allowance(100 * TICK_NS, 1, 100 * MIB));
+    assertEquals(Long.MAX_VALUE, rate.allowance(101 * TICK_NS, 1, 100 * MIB));
   }
 }
