@@ -112,11 +112,17 @@ public final class VolumeReclaimer {
       VolumeConfig config =
           VolumeConfig.standard(
               world, catalog.gauge.reserveBytes(policy), () -> MEMORY_BYTES, () -> {});
-      if (!needsCleaning(entry, config, space)) {
-        clean.put(inode, inputs);
+      // While clients read it, a volume may keep as much garbage as an attached one.
+      boolean unused = new ClientRegistry(catalog).writableClient(inode).isEmpty();
+      if (!needsCleaning(entry, config, space, unused)) {
+        if (unused) {
+          clean.put(inode, inputs);
+        } else {
+          dueNs.put(inode, world.nanoTime() + RETRY_NS);
+        }
         return false;
       }
-      cleanSlice(entry, config, space);
+      cleanSlice(entry, config, space, unused);
       dueNs.put(inode, world.nanoTime());
       return true;
     } catch (AshlarException e) {
@@ -127,17 +133,21 @@ public final class VolumeReclaimer {
     }
   }
 
-  private boolean needsCleaning(VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space)
+  private boolean needsCleaning(
+      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused)
       throws AshlarException {
     try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
       Volume volume = Volume.openReadOnly(log, config, MAX_REPLAY_BYTES);
-      volume.markDetached();
+      if (unused) {
+        volume.markDetached();
+      }
       volume.setFreeSpace(space);
       return log.size() == entry.file.size() && volume.needsCleaning(entry.sharedBytes);
     }
   }
 
-  private void cleanSlice(VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space)
+  private void cleanSlice(
+      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused)
       throws AshlarException {
     Optional<LeasedLog> lease = attacher.tryLease(entry.name, entry.file.inode());
     if (lease.isEmpty()) {
@@ -149,7 +159,9 @@ public final class VolumeReclaimer {
         throw new AshlarException(ErrorCode.RETRY, "It has been written");
       }
       Volume volume = Volume.open(log, config);
-      volume.markDetached();
+      if (unused) {
+        volume.markDetached();
+      }
       volume.setFreeSpace(space);
       volume.setSharedLogBytes(catalog.sharedLogBytes(entry.name, log.inode()));
       Deadline deadline = new Deadline(world, SLICE);
