@@ -37,8 +37,8 @@ public final class ServerHealth {
    */
   private static final long NO_BATCHES_NS = 60_000 * MS;
 
-  /** A writer waits many times the usual latency, because dropping a block costs a repair. */
-  private static final int WRITE_PATIENCE_FACTOR = 12;
+  /** A writer waits several times the usual latency, because dropping a block costs a repair. */
+  private static final int WRITE_PATIENCE_FACTOR = 6;
 
   private static final long MIN_WRITE_PATIENCE_NS = 600 * MS;
 
