@@ -36,6 +36,8 @@
     <argLine/> <!-- must exist: surefire reads it late, JaCoCo may set it -->
     <!-- Loading the Vector API on demand; foreign functions (Netty's cleaners, LMDB); lmdbjava reaches into java.nio buffers. bin/ashlar passes the same. -->
     <jvm.flags>--add-exports=java.base/jdk.internal.module=ALL-UNNAMED --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.flags>
+    <!-- Tests are too short for most of C2's work to pay off. -->
+    <test.jit.flags>-XX:InlineSmallCode=1000 -XX:FreqInlineSize=100 -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:CompileCommand=quiet -XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.*::*,0.1</test.jit.flags>
     <excluded.groups>slow,extended</excluded.groups>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
@@ -130,7 +132,7 @@
       <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
       <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
       <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version><configuration>
-        <argLine>@{argLine} ${jvm.flags} -Dio.netty.leakDetection.level=paranoid</argLine>
+        <argLine>@{argLine} ${jvm.flags} ${test.jit.flags} -Dio.netty.leakDetection.level=paranoid</argLine>
         <!-- File names are UTF-8 in any locale, as under bin/ashlar. -->
         <environmentVariables><LC_ALL>C.UTF-8</LC_ALL></environmentVariables>
         <excludedGroups>${excluded.groups}</excludedGroups><trimStackTrace>false</trimStackTrace>

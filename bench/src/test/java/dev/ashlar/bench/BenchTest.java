@@ -53,7 +53,7 @@ final class BenchTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void clientBenchmarksMoveTheBytesTheyReport(@TempDir Path dir) throws Exception {
     System.setProperty("ashlar.program", program(dir).toString());
     ClusterState cluster = new ClusterState();
