@@ -29,6 +29,9 @@ public final class FailoverWatch {
 
   private static final long POLL_NS = 50_000_000;
   private static final long PROBE_PAUSE_NS = 150_000_000;
+  /** A guessed address that is not confirmed most likely has no master. */
+  private static final long GUESS_PAUSE_NS = 30_000_000_000L;
+
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
 
   /** A master that has answered a probe as the leader. */
@@ -100,7 +103,7 @@ public final class FailoverWatch {
       if (leads(address)) {
         leader = new Leader(address, askedNs);
       }
-      world.sleep(PROBE_PAUSE_NS);
+      world.sleep(finder.isGuess(address) ? GUESS_PAUSE_NS : PROBE_PAUSE_NS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
