@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.volume.log.RangeSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -107,23 +108,27 @@ final class KnownLosses {
     return found;
   }
 
-  private static void addLostCells(
-      ExtentReply.Extent extent, ExtentReply.Chunk chunk, RangeSet found) {
+  static void addLostCells(ExtentReply.Extent extent, ExtentReply.Chunk chunk, RangeSet found) {
     Policy policy = Policy.parse(chunk.policy());
     ChunkPlace place = chunk.place();
+    // Blocks differ in length, and a read decodes whole slices.
+    long lostRows =
+        IntStream.range(0, policy.width())
+            .filter(i -> !place.blocks().get(i).exists())
+            .mapToObj(i -> BlockLayout.blockLength(policy, place.storedLength(), i))
+            .sorted(Comparator.reverseOrder())
+            .skip(policy.m())
+            .findFirst()
+            .map(length -> (long) BlockLayout.slices(length) * BlockLayout.SLICE_BYTES)
+            .orElse(0L);
     long shift = extent.offset() - extent.chunkOffset();
     long end = extent.chunkOffset() + extent.length();
     for (long at = extent.chunkOffset(); at < end; ) {
       long cell = at / policy.cellBytes();
       long next = Math.min(end, (cell + 1) * policy.cellBytes());
-      long lastRow = cell / policy.k() * policy.cellBytes() + (next - 1) % policy.cellBytes();
-      long missing =
-          IntStream.range(0, policy.width())
-              .filter(i -> !place.blocks().get(i).exists())
-              .filter(i -> BlockLayout.blockLength(policy, place.storedLength(), i) > lastRow)
-              .count();
-      if (missing > policy.m() && !place.blocks().get((int) (cell % policy.k())).exists()) {
-        found.add(at + shift, next + shift);
+      long row = cell / policy.k() * policy.cellBytes() + at % policy.cellBytes();
+      if (!place.blocks().get((int) (cell % policy.k())).exists()) {
+        found.add(at + shift, Math.min(next, at + lostRows - row) + shift);
       }
       at = next;
     }

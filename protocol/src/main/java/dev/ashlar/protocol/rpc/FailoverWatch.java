@@ -29,6 +29,7 @@ public final class FailoverWatch {
 
   private static final long POLL_NS = 50_000_000;
   private static final long PROBE_PAUSE_NS = 150_000_000;
+
   /** A guessed address that is not confirmed most likely has no master. */
   private static final long GUESS_PAUSE_NS = 30_000_000_000L;
 
