@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws docs/images/peers.svg from the first table of docs/PERFORMANCE.md."""
+"""Draws docs/images/peers.svg from the table of peers in docs/PERFORMANCE.md."""
 
 import math
 import re
@@ -16,7 +16,7 @@ PIXELS_PER_DOUBLING = 150
 
 def ratios() -> list[tuple[str, float, float]]:
     """The name, ratio and goal of each row."""
-    table = re.split(r"\n\|-.*\n", (DOCS / "PERFORMANCE.md").read_text())[1].split("\n\n")[0]
+    table = re.split(r"Goal \|\n\|-.*\n", (DOCS / "PERFORMANCE.md").read_text())[1].split("\n\n")[0]
     rows = [line.strip("| ").split("|") for line in table.splitlines()]
     return [(row[0].strip(), float(row[-2]), float(row[-1])) for row in rows]
 
