@@ -138,7 +138,7 @@ final class BenchCluster implements AutoCloseable {
       sync();
       Files.writeString(Path.of("/proc/sys/vm/drop_caches"), "3", StandardOpenOption.WRITE);
     } catch (IOException e) {
-      evict(dir);
+      evict(dir); // only root may drop all caches
     }
   }
 

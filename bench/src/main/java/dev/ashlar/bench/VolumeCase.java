@@ -117,7 +117,7 @@ final class VolumeCase {
           cluster.signal(server, "STOP");
           return true;
         });
-    Thread.startVirtualThread(freeze);
+    Thread.ofVirtual().name("bench-freeze").start(freeze);
     try {
       job(gateway, "flushed writes, frozen " + role, FLUSHED_WRITE + timed(1.25));
       var _ = freeze.get(); // bounded by the timeout of the command

@@ -101,11 +101,14 @@ final class IdleDefragmenter {
       try {
         more = isInUse(job) || slice(job);
         world.sleep(PAUSE_NS);
-      } catch (AshlarException | RuntimeException e) {
+      } catch (AshlarException e) {
         LOG.debug("Defragmenting volume {} stopped: {}", job.name, e.getMessage());
+        job.ranges.clear(); // the next sequential read finds them again
+      } catch (RuntimeException e) { // the thread must go on, or no later job would run
+        LOG.error("Internal error while defragmenting volume {}", job.name, e);
         job.ranges.clear();
       } catch (InterruptedException e) {
-        more = false;
+        more = false; // gives up this job only, for the same reason
       }
       job = next(job, more && !job.ranges.isEmpty());
     }
@@ -166,7 +169,7 @@ final class IdleDefragmenter {
                 && !volume.isFenced();
       }
     } catch (AshlarException e) {
-      if (!volume.isFenced()) {
+      if (!volume.isFenced()) { // otherwise a writer has taken over, as it may
         throw e;
       }
     }

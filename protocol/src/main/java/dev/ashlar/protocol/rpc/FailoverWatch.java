@@ -120,7 +120,7 @@ public final class FailoverWatch {
       sender.call(world, address, new FeatureRequest.GetFeatures(), PROBE_TIMEOUT).close();
       return true;
     } catch (AshlarException e) {
-      return false;
+      return false; // a follower, or unreachable
     }
   }
 

@@ -17,7 +17,7 @@ public final class FragmentedRanges {
   /** The unit of defragmentation. */
   static final int UNIT_BYTES = 1 << 20;
 
-  /** Fewer jumps in the log slow the reading of a unit by less than a fifth. */
+  /** A unit is fragmented from this many jumps in the log; one overwritten block causes two. */
   static final int MIN_JUMPS = 16;
 
   private static final int MIN_READ_BYTES = 32 << 10;
