@@ -46,6 +46,11 @@ final class PageProbe implements Closeable {
   private final RandomAccessFile file;
 
   private final BitSet free = new BitSet();
+
+  /** The pages of all trees but the rows'. Their entries can pass for rows. */
+  private final BitSet otherTables = new BitSet();
+
+  private boolean readingOtherTables = true;
   private int pageBytes;
   private long pages;
   private int cachedBranches;
@@ -129,6 +134,7 @@ final class PageProbe implements Closeable {
     }
     Rows applied = (key, value, _) -> LmdbTxn.check("meta", key, value);
     walk(tree(position, 0, true, applied), true, applied);
+    readingOtherTables = false;
     root = tree(data, 0, true, this::checkRow);
   }
 
@@ -291,6 +297,10 @@ final class PageProbe implements Closeable {
     if (!free.get((int) number, (int) (number + count)).isEmpty()) {
       throw new Damaged("page " + number + " of " + path + " counts as free, but cannot be");
     }
+    if (otherTables.get((int) number)) {
+      throw new Damaged("page " + number + " of " + path + " is referred to twice");
+    }
+    otherTables.set((int) number, readingOtherTables);
     ByteBuffer bytes = read(number * pageBytes, (int) length);
     if (bytes.getLong(0) != number || bytes.getChar(10) != kind) {
       throw damaged(number);

@@ -86,24 +86,55 @@ final class StoreVerifierTest {
     for (int round = 0; round < Integer.getInteger("ashlar.rounds", 300); round++) {
       byte[] bad = good.clone();
       harm(bad);
-      Files.write(live().resolve("data.mdb"), bad);
-      try {
-        new PageProbe(live().resolve("data.mdb")).close();
-      } catch (IOException | StoreException refusedAtStart) {
-        continue;
-      }
-      CompletableFuture<Void> gate = new CompletableFuture<>();
-      try (LmdbStore store = new LmdbStore(live(), MAP, gate::join)) {
-        try (ReadTxn txn = store.read()) {
-          readAll(txn, round % 2 == 0);
-        } catch (StoreException e) {
-          found++;
-        } finally {
-          gate.complete(null);
-        }
-      }
+      found += refusesARead(bad, round % 2 == 0) ? 1 : 0;
     }
     assertTrue(found > 20, found + " found, seed " + seed);
+  }
+
+  /** The row of the applied position has a valid checksum, and its key sorts after all others. */
+  @Test
+  void aLeafOfAnotherTableIsNotTakenForRows() throws IOException {
+    byte[] good = fill();
+    ByteBuffer bytes = ByteBuffer.wrap(good).order(ByteOrder.LITTLE_ENDIAN);
+    List<Integer> positions = new ArrayList<>();
+    List<Integer> lastChildren = new ArrayList<>();
+    for (int page = 2 * PAGE; page < good.length; page += PAGE) {
+      if (bytes.getShort(page + 10) == 1) {
+        lastChildren.add(page + bytes.getChar(page + bytes.getChar(page + 12) - 2));
+      } else if (new String(good, page, PAGE, UTF_8).contains("applied")) {
+        positions.add(page / PAGE);
+      }
+    }
+    int found = 0;
+    for (int position : positions) {
+      for (int child : lastChildren) {
+        byte[] bad = good.clone();
+        ByteBuffer.wrap(bad).order(ByteOrder.LITTLE_ENDIAN).putInt(child, position);
+        found += refusesARead(bad, false) ? 1 : 0;
+      }
+    }
+    assertTrue(found > 0, "seed " + seed);
+  }
+
+  /** Reads all rows of a damaged file before it is verified, and fails on a wrong answer. */
+  private boolean refusesARead(byte[] file, boolean scan) throws IOException {
+    Files.write(live().resolve("data.mdb"), file);
+    try {
+      new PageProbe(live().resolve("data.mdb")).close();
+    } catch (IOException | StoreException refusedAtStart) {
+      return false;
+    }
+    CompletableFuture<Void> gate = new CompletableFuture<>();
+    try (LmdbStore store = new LmdbStore(live(), MAP, gate::join)) {
+      try (ReadTxn txn = store.read()) {
+        readAll(txn, scan);
+        return false;
+      } catch (StoreException e) {
+        return true;
+      } finally {
+        gate.complete(null);
+      }
+    }
   }
 
   private void readAll(ReadTxn txn, boolean scan) {
