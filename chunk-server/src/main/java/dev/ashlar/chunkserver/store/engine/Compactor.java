@@ -24,8 +24,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Reclaims the space that hole punching alone cannot. It copies the live records of mostly dead
  * segments to the end of the log and deletes those segments. Once after startup it also sweeps the
- * segments for unreferenced bytes, left by writes that were never sealed, and punches them out.
- * Works in small steps on the disk's thread; the caller syncs after each.
+ * segments for unreferenced bytes, left by writes that were never sealed or by deletions that a
+ * stop interrupted, and punches them out. Works in small steps on the disk's thread; the caller
+ * syncs after each.
  */
 final class Compactor {
   private static final Logger LOG = LoggerFactory.getLogger(Compactor.class);
@@ -49,6 +50,12 @@ final class Compactor {
   private static final long MIN_SPARE_BYTES = 16L << 20;
 
   private static final long MAX_SPARE_BYTES = 64L << 20;
+
+  /**
+   * What must remain while it is this disk's turn. The reserve may be partly gone: btrfs reports
+   * its use late, and other programs may write to the file system.
+   */
+  private static final long LAST_SPARE_BYTES = 2L << 20;
 
   /** The active segment is closed early to free at least this much. */
   private static final long ROLL_WASTE_BYTES = 4L << 20;
@@ -159,7 +166,7 @@ final class Compactor {
         victimWaste = waste;
       } else if (!idle && worthRolling(live, waste) && fits(s) && roll()) {
         return true;
-      } else if (unswept.remove(s.id()) && waste > live / 4) {
+      } else if (unswept.remove(s.id()) && waste > live / 16) {
         start(s, true);
         return true;
       }
@@ -211,22 +218,23 @@ final class Compactor {
   /** Whether the file system has space for a copy of the segment's live bytes. */
   private boolean fits(Segment s) throws IOException {
     long left = liveBytes(s);
-    long spare = Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
+    long spare = hasTurn() ? LAST_SPARE_BYTES : Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
     return state.log.usableBytes() > left + writer.capacity.spareBytes(spare);
   }
 
   /**
    * If all disks of a file system started at once, none might have the space to finish, and a
-   * partial copy frees nothing. So a disk waits for its time slot, unless there is space for all,
-   * or it holds more than half of the used space, which is true of at most one disk.
+   * partial copy frees nothing. So a disk waits for its turn, unless there is space for all.
    */
   private boolean mayBegin(Segment s) throws IOException {
-    long usable = state.log.usableBytes();
-    return fits(s)
-        && (usable > TIME_SLOTS * liveBytes(s)
-            || state.space.allocated() > (state.log.totalBytes() - usable) / 2
-            || world.nanoTime() / TIME_SLOT_NS % TIME_SLOTS
-                == Math.floorMod(state.log.disk(), TIME_SLOTS));
+    return fits(s) && (state.log.usableBytes() > TIME_SLOTS * liveBytes(s) || hasTurn());
+  }
+
+  /** True in this disk's time slot, and while it holds more than half of the used space. */
+  private boolean hasTurn() throws IOException {
+    return state.space.allocated() > (state.log.totalBytes() - state.log.usableBytes()) / 2
+        || world.nanoTime() / TIME_SLOT_NS % TIME_SLOTS
+            == Math.floorMod(state.log.disk(), TIME_SLOTS);
   }
 
   private void start(Segment s, boolean sweep) throws IOException {

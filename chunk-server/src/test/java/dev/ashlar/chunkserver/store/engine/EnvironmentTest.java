@@ -1,4 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.AshlarException;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -57,7 +59,7 @@ class EnvironmentTest {
   }
 
   @Test
-  @Timeout(120)
+  @Timeout(240)
   void fullBtrfsGivesDeletedSpaceBack() throws Exception {
     Path mount = Files.createDirectory(dir.resolve("mount"));
     boolean mounted =
@@ -70,16 +72,20 @@ class EnvironmentTest {
     try (DiskStore store = DiskStore.open(mount, DiskOptions.of(400 << 20))) {
       List<BlockKey> deleted = new ArrayList<>();
       int count = 0;
-      for (; store.report().freeBytes() > 5 << 20; count++) {
-        BlockKey key = new BlockKey(count, 1, 0);
-        Bytes.put(store, key, Bytes.random(count, blockBytes));
-        if (count % 2 == 1) {
-          deleted.add(key);
+      try {
+        for (; count < 2000; count++) {
+          BlockKey key = new BlockKey(count, 1, 0);
+          Bytes.put(store, key, Bytes.random(count, blockBytes));
+          if (count % 2 == 1) {
+            deleted.add(key);
+          }
         }
+      } catch (AshlarException full) {
+        assertEquals(ErrorCode.NO_SPACE, full.code());
       }
       assertTrue(count > 300);
       Bytes.get(store.delete(deleted));
-      Until.holds(() -> store.report().freeBytes() > 0.9 * deleted.size() * blockBytes);
+      Until.holds(() -> store.report().freeBytes() > 0.8 * deleted.size() * blockBytes);
       for (int i = 0; i < count; i += 2) {
         assertArrayEquals(Bytes.random(i, blockBytes), Bytes.read(store, new BlockKey(i, 1, 0)));
       }

@@ -342,6 +342,48 @@ class SpaceTest {
     }
   }
 
+  /** Btrfs reports its use late, and other programs may write to the file system. */
+  @Test
+  void compactionGoesOnWhenMostOfTheReserveIsGone() throws IOException {
+    TurnWorld world = new TurnWorld();
+    try (DiskStore store = open(world, 4 << 20)) {
+      List<BlockKey> all = putSmall(world, store, 2_000);
+      long before = onDisk();
+      faults.usable = 8L << 20;
+      CompletableFuture<?> deleted =
+          store.delete(all.stream().filter(b -> b.chunk() % 4 != 0).toList());
+      turn(world, 60);
+      get(deleted);
+      assertTrue(onDisk() < before / 2);
+    }
+  }
+
+  @Test
+  void holesThatWereStillToBePunchedArePunchedAfterARestart() throws IOException {
+    TurnWorld world = new TurnWorld();
+    try (DiskStore store = open(world, 64 << 20)) {
+      List<CompletableFuture<?>> answers = new ArrayList<>();
+      for (int i = 0; i < 12; i++) {
+        byte[] block = random(i, BLOCK);
+        answers.add(store.writeAndSeal(write(key(i), 1, 0, 0, 0, block), direct(block)));
+      }
+      turn(world, 5);
+      faults.punching = false;
+      answers.add(store.delete(List.of(key(3), key(7))));
+      turn(world, 5);
+      for (CompletableFuture<?> each : answers) {
+        get(each);
+      }
+      assertTrue(onDisk() > 12L * BLOCK);
+    }
+    faults.punching = true;
+    try (DiskStore store = open(world, 64 << 20)) {
+      turn(world, 5);
+      assertTrue(onDisk() < 11L * BLOCK);
+      assertEquals(10, store.report().blocks());
+    }
+  }
+
   /** Several disks that share what room there is would all stop half-way. */
   @Test
   void whereRoomIsShortADiskWaitsForItsTurn() throws IOException {
