@@ -35,19 +35,19 @@ public final class Main {
   // Not among the default cases: these need fio and have their own default cluster.
   private static final String MOUNT = "mount";
   private static final String VOLUME = "volume";
-  private static final String VOLUME_SPACE = "volume-space";
+  private static final String VOLUME_JOBS = "volume-jobs";
   private static final String MOUNT_FSYNC = "mount-fsync";
   private static final String VOLUME_FSYNC = "volume-fsync";
   private static final List<String> FIO_CASES =
-      List.of(VOLUME, VOLUME_SPACE, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
+      List.of(VOLUME, VOLUME_JOBS, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
 
   private static final String SCALE = "scale";
 
   private static final String USAGE =
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
-             ashlar bench volume [OPTIONS]         run the work of a VM or database over NBD; needs fio
-             ashlar bench volume-space [OPTIONS]   measure space after overwrites, and the gateway's memory
+             ashlar bench volume [OPTIONS]         measure volumes over NBD: speed, space and memory; needs fio
+             ashlar bench volume-jobs [OPTIONS]    only their speed, on the work of a VM or database
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
@@ -66,7 +66,7 @@ public final class Main {
         --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      volume, mount: duration of a timed workload, default 12 and 10; scale: idle time, default 60
-        --writes N       volume-space: scattered writes to a thin 1 TiB volume, default 1000000
+        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
         --servers N      default 10; for volume 7; for mount 6; for scale and metrics 3
@@ -148,11 +148,11 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-space, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
-      boolean volume = cases.contains(VOLUME);
+      boolean volume = cases.contains(VOLUME) || cases.contains(VOLUME_JOBS);
       if (fio && !Fio.isInstalled()) {
         throw new ParseException("This benchmark needs fio; install the package of that name");
       }
@@ -228,7 +228,7 @@ public final class Main {
     }
     Path source = Files.createTempFile("ashlar-bench", ".source");
     Files.delete(source);
-    if (!Set.of(VOLUME, VOLUME_SPACE).containsAll(cases)) {
+    if (!cases.equals(List.of(VOLUME_JOBS))) {
       BasicCases.makeSource(source, settings.bytes());
     }
     try (BenchCluster cluster = BenchCluster.start(settings)) {
@@ -251,8 +251,11 @@ public final class Main {
           case MOUNT -> new MountCase(settings, cluster, out).run(source);
           case MOUNT_FSYNC -> new MountCase(settings, cluster, out).runFsync(source);
           case VOLUME_FSYNC -> new VolumeCase(settings, cluster, out).runFsync(source);
-          case VOLUME -> new VolumeCase(settings, cluster, out).run();
-          case VOLUME_SPACE -> new VolumeSpaceCase(settings, cluster, out).run();
+          case VOLUME_JOBS -> new VolumeCase(settings, cluster, out).run();
+          case VOLUME -> {
+            new VolumeCase(settings, cluster, out).runBesidePutAndGet(source);
+            new VolumeSpaceCase(settings, cluster, out).run();
+          }
           default -> throw new IllegalStateException(c);
         }
       }

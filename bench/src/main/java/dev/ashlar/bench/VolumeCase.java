@@ -21,6 +21,7 @@ final class VolumeCase {
   static final int DEFAULT_SERVERS = 7;
 
   private static final String VOLUME = "bench";
+  private static final String FILE = "/beside-volume";
   private static final String WRITE = "--rw=write --bs=1m --iodepth=8";
   private static final String READ = "--rw=read --bs=1m --iodepth=8";
   private static final String RANDOM_READ = "--rw=randread --bs=4k --iodepth=";
@@ -29,6 +30,11 @@ final class VolumeCase {
   private final Settings settings;
   private final BenchCluster cluster;
   private final Consumer<Result> out;
+
+  /** In MB/s; 0 if not measured. */
+  private double putRate;
+
+  private double getRate;
 
   @FunctionalInterface
   private interface Jobs {
@@ -39,6 +45,24 @@ final class VolumeCase {
     this.settings = settings;
     this.cluster = cluster;
     this.out = out;
+  }
+
+  /** Like {@link #run}, and compares the sequential jobs with a put and a get of the same size. */
+  void runBesidePutAndGet(Path source) throws IOException {
+    putRate = rate(cluster.run("put", source.toString(), FILE));
+    getRate = rate(cluster.run("get", FILE, "-"));
+    run();
+    cluster.run("rm", FILE);
+  }
+
+  private double rate(BenchCluster.Timed command) {
+    return settings.bytes() / 1e6 / command.wallSeconds();
+  }
+
+  private static Result beside(Result job, String command, double rate) {
+    return rate == 0
+        ? job
+        : job.with(command + "-MB/s", rate).with("of-" + command, job.figure("MB/s") / rate);
   }
 
   void run() throws IOException {
@@ -79,8 +103,9 @@ final class VolumeCase {
   }
 
   private void freshVolume(BenchGateway gateway) throws IOException, InterruptedException {
-    job(gateway, "sequential write", WRITE);
-    cold(gateway, "sequential read", READ);
+    out.accept(beside(gateway.fio("volume sequential write", VOLUME, WRITE), "put", putRate));
+    cluster.dropCaches();
+    out.accept(beside(gateway.fio("volume sequential read", VOLUME, READ), "get", getRate));
     cold(gateway, "128 KiB reads, depth 1", "--rw=read --bs=128k" + timed(1));
     job(gateway, "4 KiB reads (warm-up)", RANDOM_READ + 16 + timed(1));
     cold(gateway, "4 KiB reads, depth 16", RANDOM_READ + 16 + timed(1));

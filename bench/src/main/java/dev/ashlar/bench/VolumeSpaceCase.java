@@ -30,11 +30,12 @@ final class VolumeSpaceCase {
       try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
         long otherBytes = diskBytes();
         cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
-        out.accept(
-            gateway.fio("volume sequential write", VOLUME, "--rw=write --bs=1m --iodepth=16"));
+        out.accept(gateway.fio("volume fill", VOLUME, "--rw=write --bs=1m --iodepth=16"));
         overwrite(gateway, otherBytes);
 
-        out.accept(Result.of("volume gateway").with("peak-rss-MiB", gateway.peakResidentMib()));
+        out.accept(
+            Result.of("volume gateway, overwrites")
+                .with("peak-rss-MiB", gateway.peakResidentMib()));
       }
       cluster.run("volume", "rm", VOLUME);
       thin();

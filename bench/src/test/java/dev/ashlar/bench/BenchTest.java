@@ -28,16 +28,19 @@ final class BenchTest {
 
   @Test
   @Tag("extended")
-  void volumeCaseRuns(@TempDir Path dir) throws Exception {
+  void volumeJobsRun(@TempDir Path dir) throws Exception {
     assumeTrue(Fio.isInstalled() || "true".equals(System.getenv("CI")), "needs fio");
-    measure(dir, "volume", "--seconds", "1");
+    measure(dir, "volume-jobs", "--seconds", "1");
   }
 
   @Test
   @Tag("slow")
-  void volumeSpaceCaseRuns(@TempDir Path dir) throws Exception {
+  void volumeCaseHasTheReleasedFields(@TempDir Path dir) throws Exception {
     assumeTrue(Fio.isInstalled(), "needs fio");
-    measure(dir, "volume-space", "--seconds", "1", "--writes", "1000");
+    String text = measure(dir, "volume", "--seconds", "1", "--writes", "1000");
+    for (String field : List.of("put-MB/s", "of-put", "get-MB/s", "of-get", "at-once", "writes")) {
+      assertTrue(text.contains('"' + field + "\":"), field);
+    }
   }
 
   @Test
@@ -88,7 +91,7 @@ final class BenchTest {
     measure(dir);
   }
 
-  private static void measure(Path dir, String... cases) throws Exception {
+  private static String measure(Path dir, String... cases) throws Exception {
     List<String> arguments = new ArrayList<>(List.of(cases));
     arguments.addAll(List.of("--masters", cases.length == 0 ? "3" : "1", "--servers", "4"));
     arguments.addAll(List.of("--policy", "rs-2-1", "--size", "4", "--files", "10"));
@@ -112,6 +115,7 @@ final class BenchTest {
     List<String> lines = text.lines().toList();
     assertTrue(lines.size() > 10, text);
     assertTrue(lines.stream().allMatch(l -> l.startsWith("{\"name\":")), text);
+    return text;
   }
 
   /** What bin/ashlar is, made of this build's classes. */

@@ -1,6 +1,4 @@
 package dev.ashlar.chunkserver.store.engine;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.AshlarException;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -11,8 +9,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.io.Mount;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.EnvironmentException;
+import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
