@@ -1,14 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
-import dev.ashlar.chunkserver.store.BlockStore;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.message.ChunkReply.BlockData;
-import dev.ashlar.protocol.message.ChunkRequest.ReadBlock;
-import dev.ashlar.protocol.rpc.PayloadPool;
-import dev.ashlar.protocol.rpc.RpcRequest;
-import io.netty.buffer.ByteBuf;
-import java.nio.ByteBuffer;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -49,30 +41,6 @@ final class BackgroundReads {
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt(); // the read fails and reports that to its caller
       }
-    }
-  }
-
-  /**
-   * Answers a large read with direct I/O. Its bytes are needed only once: in the page cache they
-   * would evict the clients' data, and fresh pages cost more CPU than a copy.
-   *
-   * @return false if the read still has to be answered through the page cache
-   */
-  static boolean replyUncached(RpcRequest request, ReadBlock read, BlockStore store)
-      throws AshlarException {
-    ByteBuf buffer = PayloadPool.alignedBuffer(read.length());
-    if (buffer == null) {
-      return false;
-    }
-    try {
-      ByteBuffer into = buffer.nioBuffer(0, read.length());
-      BlockData data = store.readUncached(read.block(), read.offset(), read.length(), into);
-      if (data != null) {
-        request.reply(data, buffer.writerIndex(into.position()).retain());
-      }
-      return data != null;
-    } finally {
-      buffer.release();
     }
   }
 

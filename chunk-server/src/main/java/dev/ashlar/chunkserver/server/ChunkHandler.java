@@ -66,6 +66,7 @@ final class ChunkHandler implements RpcHandler {
   /** The maximum number of blocks in a reply to ListBlocks. */
   private static final int LIST_LIMIT = 10_000;
 
+  private final DirectReads directReads = new DirectReads();
   private final String server;
   private final TokenVerifier gate;
   private final DiskSet disks;
@@ -358,7 +359,8 @@ final class ChunkHandler implements RpcHandler {
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
     recordLoad(r);
-    if (isBackground(r) && BackgroundReads.replyUncached(request, r, disks.serving(r.disk()))) {
+    if ((isBackground(r) || directReads.isFirstLargeRead(r))
+        && DirectReads.reply(request, r, disks.serving(r.disk()))) {
       return;
     }
     BlockBytes bytes = disks.serving(r.disk()).locate(r.block(), r.offset(), r.length());

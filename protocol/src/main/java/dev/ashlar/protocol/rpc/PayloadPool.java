@@ -24,6 +24,9 @@ public final class PayloadPool {
   /** The largest piece, which takes both slots of a huge page. */
   public static final int MAX_PIECE_BYTES = HugePages.BYTES;
 
+  /** The smallest size that {@link #alignedBuffer} provides. */
+  public static final int MIN_ALIGNED_BYTES = SLOT_BYTES / 2;
+
   static final int SLOTS = Long.SIZE;
   private static final int SLOTS_PER_PAGE = HugePages.BYTES / SLOT_BYTES;
   private static final long EVEN_SLOTS = 0x5555_5555_5555_5555L;
@@ -56,7 +59,8 @@ public final class PayloadPool {
 
   /** As {@link #buffer}, but page-aligned; null if the size needs no slot or none is free. */
   public static @Nullable ByteBuf alignedBuffer(int bytes) {
-    ByteBuf slot = bytes >= SLOT_BYTES / 2 && bytes <= SLOT_BYTES ? SHARED.lend(bytes) : null;
+    ByteBuf slot =
+        bytes >= MIN_ALIGNED_BYTES && bytes <= MAX_PIECE_BYTES ? SHARED.lend(bytes) : null;
     return slot == null ? null : Leaks.watched(slot);
   }
 

@@ -31,7 +31,7 @@ public final class RealDiskIo implements DiskIo {
   private final boolean holesFreeSpace;
   private final DirectAppender.Memory memory = new DirectAppender.Memory();
   private final IdleReadChannels readers = new IdleReadChannels(OPEN_READERS);
-  private boolean direct = true;
+  private volatile boolean direct = true;
   private volatile Free free = new Free(0, 0);
 
   /** The directory, kept open so that it can be synced even when no descriptors are left. */
@@ -48,7 +48,7 @@ public final class RealDiskIo implements DiskIo {
     this.names = LinuxFiles.open(directory, StandardOpenOption.READ);
   }
 
-  /** Whether segments are written with direct I/O. Disk's thread only. */
+  /** Whether segments are written with direct I/O. */
   boolean direct() {
     return direct;
   }

@@ -277,7 +277,9 @@ public final class RealSegmentFile implements SegmentFile {
 
   @Override
   public boolean readUncached(ByteBuffer into, long position) {
-    if (position % DirectAppender.PAGE != 0 || into.remaining() % DirectAppender.PAGE != 0) {
+    if (!owner.direct()
+        || position % DirectAppender.PAGE != 0
+        || into.remaining() % DirectAppender.PAGE != 0) {
       return false;
     }
     try (FileChannel direct = FileChannel.open(path, StandardOpenOption.READ, DirectOption.get())) {

@@ -1,0 +1,59 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.message.ChunkReply.BlockData;
+import dev.ashlar.protocol.message.ChunkRequest.ReadBlock;
+import dev.ashlar.protocol.rpc.PayloadPool;
+import dev.ashlar.protocol.rpc.RpcRequest;
+import io.netty.buffer.ByteBuf;
+import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicLongArray;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Answers large reads with direct I/O, unless they repeat a recent one. Most are needed only once:
+ * in the page cache they would evict data that is in use, and fresh pages cost more CPU than a
+ * copy. Thread-safe.
+ */
+@NullMarked
+final class DirectReads {
+  /** Takes 128 KiB, and recognizes most reads of the last few GiB. */
+  private static final int REMEMBERED = 1 << 14;
+
+  private static final long MIX = 0x9E3779B97F4A7C15L;
+
+  /** Hashes of recent reads, each at the index that some of its bits select. */
+  private final AtomicLongArray recent = new AtomicLongArray(REMEMBERED);
+
+  /** Notes a client's read, and returns whether it is large and was not seen recently. */
+  boolean isFirstLargeRead(ReadBlock read) {
+    if (read.length() < PayloadPool.MIN_ALIGNED_BYTES) {
+      return false;
+    }
+    BlockKey block = read.block();
+    long hash = ((block.chunk() * MIX + block.version()) * MIX + block.index()) * MIX;
+    hash = (hash + read.offset() / PayloadPool.MIN_ALIGNED_BYTES) * MIX;
+    return recent.getAndSet((int) (hash >>> 40) % REMEMBERED, hash) != hash;
+  }
+
+  /** Returns false if the read still has to be answered through the page cache. */
+  static boolean reply(RpcRequest request, ReadBlock read, BlockStore store)
+      throws AshlarException {
+    ByteBuf buffer = PayloadPool.alignedBuffer(read.length());
+    if (buffer == null) {
+      return false;
+    }
+    try {
+      ByteBuffer into = buffer.nioBuffer(0, read.length());
+      BlockData data = store.readUncached(read.block(), read.offset(), read.length(), into);
+      if (data != null) {
+        request.reply(data, buffer.writerIndex(into.position()).retain());
+      }
+      return data != null;
+    } finally {
+      buffer.release();
+    }
+  }
+}

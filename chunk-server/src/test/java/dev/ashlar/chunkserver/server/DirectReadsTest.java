@@ -1,0 +1,37 @@
+package dev.ashlar.chunkserver.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.message.ChunkRequest;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+final class DirectReadsTest {
+  private static final int MIB = 1 << 20;
+  private final DirectReads reads = new DirectReads();
+
+  private boolean isDirect(long chunk, int index, long offset, int length) {
+    BlockToken token = new BlockToken(1, 1, 1, 1, 1, 0, 0, new byte[0]);
+    return reads.isFirstLargeRead(
+        new ChunkRequest.ReadBlock(new BlockKey(chunk, 1, index), 1, token, offset, length));
+  }
+
+  @Test
+  void onlyTheFirstReadOfALargeRangeBypassesThePageCache() {
+    assertFalse(isDirect(1, 0, 0, 64 << 10));
+    assertTrue(isDirect(1, 0, 0, MIB));
+    assertTrue(isDirect(1, 0, MIB, MIB));
+    assertTrue(isDirect(1, 1, 0, MIB));
+    assertFalse(isDirect(1, 0, 0, MIB));
+  }
+
+  @Test
+  void mostReadsOfAGibibyteAreRecognizedAgain() {
+    assertEquals(1024, IntStream.range(0, 1024).filter(i -> isDirect(i, 0, 0, MIB)).count());
+    assertTrue(IntStream.range(0, 1024).filter(i -> isDirect(i, 0, 0, MIB)).count() < 100);
+  }
+}
