@@ -36,6 +36,13 @@ public final class FileHandle implements Closeable {
     return file.size();
   }
 
+  /** Like {@link FileReader#alignedLength}. Only a handle that may write shortens the range. */
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    return file instanceof MutableFile mutable
+        ? mutable.alignedLength(offset, maxLength)
+        : maxLength;
+  }
+
   /** Starts uploading buffered writes, so that the next fsync has less to wait for. */
   public void startUpload() {
     if (file instanceof MutableFile mutable) {

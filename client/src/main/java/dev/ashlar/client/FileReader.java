@@ -54,6 +54,16 @@ public interface FileReader extends AutoCloseable {
    */
   long transferTo(long offset, long length, WritableByteChannel target) throws IOException;
 
+  /**
+   * Shortens a range so that it ends with a stored extent, if one ends within it. A series of large
+   * reads that are cut this way needs the fewest requests.
+   *
+   * @return at most {@code maxLength}, and more than 0 if that is
+   */
+  default int alignedLength(long offset, int maxLength) throws AshlarException {
+    return maxLength;
+  }
+
   /** Copies the whole file. */
   default long transferTo(WritableByteChannel target) throws IOException {
     return transferTo(0, size(), target);

@@ -47,4 +47,9 @@ final class PinnedFileReader implements FileReader {
   public void close() {
     reader.close();
   }
+
+  @Override
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    return reader.alignedLength(offset, maxLength);
+  }
 }

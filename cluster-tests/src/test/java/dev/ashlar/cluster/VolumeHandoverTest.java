@@ -139,6 +139,24 @@ class VolumeHandoverTest {
     }
   }
 
+  /** After a read that found no change, a gateway reads first and asks the leader afterwards. */
+  @Test
+  void aReaderOfAQuietVolumeSeesTheNextWriteAndTheNextGrowth() throws IOException {
+    rig.volume("create quiet 1m");
+    try (VolumeConnection reader = connect("b", "quiet")) {
+      for (byte value = 1; value <= 3; value++) {
+        try (VolumeConnection writer = connect("a", "quiet")) {
+          write(writer, 0, new byte[] {value});
+        }
+        for (int i = 0; i < 3; i++) {
+          assertArrayEquals(new byte[] {value}, read(reader, 0, 1));
+        }
+      }
+      volumes("a").resize(VolumeName.parse("quiet"), 2 << 20, false);
+      assertArrayEquals(new byte[1], read(reader, 1 << 20, 1));
+    }
+  }
+
   @Test
   void aGatewayDefragmentsWhatAClientHasOnlyRead() throws IOException {
     rig.volume("create aged 8m");

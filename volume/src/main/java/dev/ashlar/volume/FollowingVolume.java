@@ -19,9 +19,10 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a volume without its lease. Each query sees every write that was durable when it began: it
- * asks the leader for the log's version, and then reads from a pinned version, which the writer's
- * cleaner cannot punch. Concurrent queries share one request to the leader. Thread-safe.
+ * Reads a volume without its lease, from a pinned version, which the writer's cleaner cannot punch.
+ * Each query sees every write that was durable when it began, because it counts only if the leader
+ * was asked for the log's version after that. While the log does not change, a query asks last: by
+ * then a concurrent one has usually done so. Thread-safe.
  */
 @NullMarked
 final class FollowingVolume {
@@ -40,7 +41,14 @@ final class FollowingVolume {
 
   private final ReadWriteLock viewLock = new ReentrantReadWriteLock();
   private final AtomicLong refreshesStarted = new AtomicLong();
-  private long lastRefresh;
+  private volatile long lastRefresh;
+
+  /** Counts the versions that were read. Changed under the write lock. */
+  private final AtomicLong generation = new AtomicLong();
+
+  /** Whether the last refresh found the log unchanged. */
+  private volatile boolean quiet;
+
   private volatile long lastUsedNs;
   private volatile @Nullable View view;
 
@@ -48,6 +56,8 @@ final class FollowingVolume {
   interface Query<T> {
     T run(Volume volume) throws AshlarException;
   }
+
+  private record Answer<T>(T value, long generation) {}
 
   private record View(Volume volume, MovingLog log) {}
 
@@ -62,6 +72,11 @@ final class FollowingVolume {
     @Override
     public long size() {
       return pinned.size();
+    }
+
+    @Override
+    public int alignedLength(long offset, int maxLength) throws AshlarException {
+      return pinned.alignedLength(offset, maxLength);
     }
 
     @Override
@@ -88,10 +103,17 @@ final class FollowingVolume {
   /** Fails with NOT_FOUND if the log was removed, and with RETRY if the pin has lapsed. */
   <T> T query(Query<T> query) throws AshlarException {
     lastUsedNs = world.nanoTime();
+    long tooEarly = refreshesStarted.get();
     try {
-      View current = refreshAndLock();
+      Answer<T> early = quiet ? tryUnconfirmed(query) : null;
+      if (early != null && lastRefresh > tooEarly && generation.get() == early.generation) {
+        return early.value;
+      }
+      View current = refreshAndLock(tooEarly);
       try {
-        return query.run(current.volume);
+        return early != null && generation.get() == early.generation
+            ? early.value
+            : query.run(current.volume);
       } finally {
         viewLock.readLock().unlock();
       }
@@ -104,16 +126,34 @@ final class FollowingVolume {
     }
   }
 
-  /** Returns an up-to-date view with the read lock held. */
-  private View refreshAndLock() throws AshlarException {
-    long tooEarly = refreshesStarted.get();
+  /** Runs a query on the version at hand. Returns null if there is none, or it cannot answer. */
+  private <T> @Nullable Answer<T> tryUnconfirmed(Query<T> query) throws AshlarException {
+    viewLock.readLock().lock();
+    try {
+      View current = view;
+      return current == null ? null : new Answer<>(query.run(current.volume), generation.get());
+    } catch (AshlarException e) {
+      quiet = false; // a newer version may not need the bytes that failed
+      if (e.code() == ErrorCode.INVALID || e.code() == ErrorCode.DATA_LOST) {
+        return null;
+      }
+      throw e;
+    } finally {
+      viewLock.readLock().unlock();
+    }
+  }
+
+  /** Returns, with the read lock held, a view that a refresh after {@code tooEarly} has checked. */
+  private View refreshAndLock(long tooEarly) throws AshlarException {
     refreshLock.lock();
     try {
       View current = view;
       if (current == null || lastRefresh <= tooEarly) {
         long refresh = refreshesStarted.incrementAndGet();
-        if (current == null
-            || fs.getattr(inode).version() != current.log.pinned.reader().attr().version()) {
+        quiet =
+            current != null
+                && fs.getattr(inode).version() == current.log.pinned.reader().attr().version();
+        if (current == null || !quiet) {
           current = advance();
         }
         lastRefresh = refresh;
@@ -131,6 +171,7 @@ final class FollowingVolume {
     lock.lock();
     View old = view;
     view = null;
+    generation.incrementAndGet();
     try {
       if (old != null) {
         long oldBytes = old.log.size();

@@ -168,6 +168,11 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   }
 
   @Override
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    return handle.alignedLength(offset, maxLength);
+  }
+
+  @Override
   public long receivedBytes() {
     return handle.size();
   }

@@ -93,6 +93,11 @@ final class PinnedLog implements LogSource, AutoCloseable {
   }
 
   @Override
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    return reader.alignedLength(offset, maxLength);
+  }
+
+  @Override
   public List<RangeSet.Range> storedRanges() throws AshlarException {
     RangeSet stored = new RangeSet();
     for (long at = 0; at < size(); ) {

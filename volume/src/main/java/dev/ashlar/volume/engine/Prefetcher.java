@@ -2,10 +2,9 @@ package dev.ashlar.volume.engine;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.LogSource;
+import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
@@ -20,11 +19,14 @@ import org.jspecify.annotations.Nullable;
 final class Prefetcher {
   private static final int MAX_WINDOWS = 5;
   private static final int WINDOWS_AHEAD = 2;
-  private static final int MAX_WINDOW_BYTES = 4 << 20;
+
+  /** Holds a chunk of a sequential writer: 4 MiB and its footers. */
+  private static final int MAX_WINDOW_BYTES = 17 << 18;
+
   private static final int MIN_WINDOW_BYTES = 256 << 10;
 
   /** The windows take at most this fraction of the volume's memory. */
-  private static final int MEMORY_DIVISOR = 8;
+  private static final int MEMORY_DIVISOR = 7;
 
   /** A read this close to the furthest one belongs to the same run. */
   private static final long NEAR_BYTES = 16 << 20;
@@ -45,6 +47,10 @@ final class Prefetcher {
       this.start = start;
       this.bytes = bytes;
     }
+
+    long end() {
+      return start + bytes.limit();
+    }
   }
 
   private final LogSource log;
@@ -61,6 +67,10 @@ final class Prefetcher {
   private long credit;
 
   private long idleFrontier;
+
+  /** Set while a thread looks for the end of the next window, which may ask the leader. */
+  private boolean planning;
+
   private @Nullable Long failedNs;
 
   Prefetcher(LogSource log, VolumeConfig config) {
@@ -74,11 +84,11 @@ final class Prefetcher {
    * @return the offset of the first byte that is still to be read
    */
   long read(long offset, ByteBuffer target) {
-    for (Window window : plan(offset, target.remaining())) {
+    if (beginPlanning(offset, target.remaining())) {
       try {
-        config.readers().execute(() -> load(window));
-      } catch (RuntimeException | OutOfMemoryError e) { // no thread could be started
-        window.loaded.complete(false);
+        startWindows();
+      } finally {
+        endPlanning();
       }
     }
     long at = offset;
@@ -88,7 +98,7 @@ final class Prefetcher {
         if (!window.loaded.join()) {
           break;
         }
-        int count = (int) Math.min(target.remaining(), window.start + window.bytes.limit() - at);
+        int count = (int) Math.min(target.remaining(), window.end() - at);
         target.put(window.bytes.slice((int) (at - window.start), count));
         at += count;
       } finally {
@@ -98,34 +108,74 @@ final class Prefetcher {
     return at;
   }
 
-  /** Returns the windows that must be loaded because of a read. */
-  private synchronized List<Window> plan(long offset, int length) {
-    if (!extendsRun(offset, length)
-        || (failedNs != null && config.clock().getAsLong() - failedNs < PAUSE_NS)) {
-      return List.of();
+  /** Notes a read, and returns whether its thread is to start further windows. */
+  private synchronized boolean beginPlanning(long offset, int length) {
+    if (!extendsRun(offset, length) || planning || isPaused()) {
+      return false;
     }
-    int size =
-        (int)
-            Math.min(
-                MAX_WINDOW_BYTES,
-                Long.highestOneBit(
-                    config.memoryBytes().getAsLong() / MEMORY_DIVISOR / MAX_WINDOWS));
+    long share = config.memoryBytes().getAsLong() / MEMORY_DIVISOR / MAX_WINDOWS;
+    int size = (int) Math.min(MAX_WINDOW_BYTES, share - share % MIN_WINDOW_BYTES);
     if (size != windowBytes) {
       windows.clear();
       windowBytes = size;
     }
-    List<Window> added = new ArrayList<>();
-    for (int i = 0; size >= MIN_WINDOW_BYTES && i < WINDOWS_AHEAD; i++) {
-      long start = (Math.ceilDiv(frontier, size) + i) * size;
-      long bytes = Math.min(size, log.size() - start);
-      ByteBuffer buffer = bytes <= 0 || windows.containsKey(start) ? null : freeBuffer();
-      if (buffer != null) {
-        Window window = new Window(start, buffer.clear().limit((int) bytes));
-        windows.put(start, window);
-        added.add(window);
+    planning = size > 0;
+    return planning;
+  }
+
+  private synchronized void endPlanning() {
+    planning = false;
+  }
+
+  private void startWindows() {
+    try {
+      for (RangeSet.Range gap = nextGap(); gap != null; gap = nextGap()) {
+        Window window =
+            addWindow(gap.start(), log.alignedLength(gap.start(), (int) (gap.end() - gap.start())));
+        if (window == null) {
+          return;
+        }
+        start(window);
       }
+    } catch (AshlarException e) {
+      pause();
     }
-    return added;
+  }
+
+  private void start(Window window) {
+    try {
+      config.readers().execute(() -> load(window));
+    } catch (RuntimeException | OutOfMemoryError e) { // no thread could be started
+      window.loaded.complete(false);
+    }
+  }
+
+  /** The range that the next window may cover; null if enough lies ahead of the run. */
+  private synchronized RangeSet.@Nullable Range nextGap() {
+    long start = frontier;
+    for (Window window = windowAt(start); window != null; window = windowAt(start)) {
+      start = window.end();
+    }
+    Long next = windows.higherKey(start);
+    long end = Math.min(start + windowBytes, next == null ? log.size() : next);
+    return isPaused() || end <= start || start - frontier >= (long) WINDOWS_AHEAD * windowBytes
+        ? null
+        : new RangeSet.Range(start, end);
+  }
+
+  private synchronized @Nullable Window addWindow(long start, int length) {
+    ByteBuffer buffer = freeBuffer();
+    if (buffer == null) {
+      return null;
+    }
+    Window window = new Window(start, buffer.clear().limit(length));
+    windows.put(start, window);
+    return window;
+  }
+
+  private @Nullable Window windowAt(long offset) {
+    Map.Entry<Long, Window> found = windows.floorEntry(offset);
+    return found != null && offset < found.getValue().end() ? found.getValue() : null;
   }
 
   /** Updates the run, and returns whether this read has advanced a sequential one. */
@@ -153,8 +203,7 @@ final class Prefetcher {
     return windows.values().stream()
         .filter(window -> window.readers == 0 && window.loaded.isDone())
         .filter(window ->
-            window.start + windowBytes < frontier
-                || window.start > frontier + (long) WINDOWS_AHEAD * windowBytes)
+            window.end() < frontier || window.start > frontier + (WINDOWS_AHEAD + 1L) * windowBytes)
         .max(Comparator.comparingLong(window -> Math.abs(window.start - frontier)))
         .map(window -> {
           windows.remove(window.start);
@@ -168,26 +217,31 @@ final class Prefetcher {
       log.read(window.start, window.bytes.duplicate());
       window.loaded.complete(true);
     } catch (AshlarException e) {
-      pause(window); // the reader that needs the damaged bytes gets the error itself
+      discard(window); // the reader that needs the damaged bytes gets the error itself
     } finally {
       window.loaded.complete(false);
     }
   }
 
-  private synchronized void pause(Window failed) {
-    failedNs = config.clock().getAsLong();
+  private synchronized void discard(Window failed) {
+    pause();
     windows.remove(failed.start, failed);
   }
 
+  private synchronized void pause() {
+    failedNs = config.clock().getAsLong();
+  }
+
+  private synchronized boolean isPaused() {
+    return failedNs != null && config.clock().getAsLong() - failedNs < PAUSE_NS;
+  }
+
   private synchronized @Nullable Window acquire(long offset, ByteBuffer target) {
-    Map.Entry<Long, Window> found = windows.floorEntry(offset);
-    if (!target.hasRemaining()
-        || found == null
-        || offset >= found.getKey() + found.getValue().bytes.limit()) {
-      return null;
+    Window window = target.hasRemaining() ? windowAt(offset) : null;
+    if (window != null) {
+      window.readers++;
     }
-    found.getValue().readers++;
-    return found.getValue();
+    return window;
   }
 
   private synchronized void release(Window window) {

@@ -19,6 +19,11 @@ public interface LogSource {
     }
   }
 
+  /** Shortens a range to end where a stored piece ends, so that reading it takes fewer requests. */
+  default int alignedLength(long offset, int maxLength) throws AshlarException {
+    return maxLength;
+  }
+
   /** The stored byte ranges, without holes, in order. Needed only to recover from a loss. */
   default List<RangeSet.Range> storedRanges() throws AshlarException {
     return RangeSet.of(0, size()).ranges();

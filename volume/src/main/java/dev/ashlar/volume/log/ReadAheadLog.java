@@ -45,6 +45,11 @@ public final class ReadAheadLog implements LogSource {
   }
 
   @Override
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    return log.alignedLength(offset, maxLength);
+  }
+
+  @Override
   public List<RangeSet.Range> storedRanges() throws AshlarException {
     return log.storedRanges();
   }

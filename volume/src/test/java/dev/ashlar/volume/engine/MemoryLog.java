@@ -30,6 +30,13 @@ public final class MemoryLog implements LogFile {
 
   long reserveBlocks = RESERVE_BLOCKS;
   long blocksWritten;
+
+  /** The size of the pieces that {@link #alignedLength} reports; 0 for none. */
+  int pieceBytes;
+
+  /** The reads that crossed the end of such a piece. */
+  int straddlingReads;
+
   int syncs;
 
   private final TreeMap<Long, byte[]> blocks = new TreeMap<>();
@@ -77,9 +84,17 @@ public final class MemoryLog implements LogFile {
   }
 
   @Override
+  public int alignedLength(long offset, int maxLength) {
+    return pieceBytes == 0
+        ? maxLength
+        : (int) Math.min(maxLength, pieceBytes - offset % pieceBytes);
+  }
+
+  @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
     hook.run("read");
     synchronized (this) {
+      straddlingReads += alignedLength(offset, target.remaining()) < target.remaining() ? 1 : 0;
       assertTrue(offset + target.remaining() <= size(), "read of uncommitted bytes");
       if (lost.overlaps(
           offset / BLOCK_BYTES, Math.ceilDiv(offset + target.remaining(), BLOCK_BYTES))) {

@@ -63,6 +63,17 @@ final class ReadAheadTest {
   }
 
   @Test
+  void windowsEndWhereTheStoredPiecesDo() throws AshlarException {
+    log.pieceBytes = 700 << 10;
+    for (int offset = 0; offset < SIZE; offset += READ_BYTES) {
+      check(offset);
+    }
+    assertTrue(windows.get() > 50, windows + " windows");
+    assertTrue(
+        log.straddlingReads <= 2, log.straddlingReads + " reads, of those before read-ahead");
+  }
+
+  @Test
   void smallRandomReadsStartNoReadAhead() throws AshlarException {
     for (int i = 0; i < 5_000; i++) {
       volume.read(

@@ -249,6 +249,14 @@ public final class MutableFile implements WritableFile {
     }
   }
 
+  /** Considers only the committed extents. */
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    checkUsable();
+    return offset < 0 || maxLength > attr().size() - offset
+        ? maxLength
+        : publisher.committed().alignedLength(offset, maxLength);
+  }
+
   private int readLocked(long offset, ByteBuffer target) throws AshlarException {
     checkUsable();
     return reader.tryRead(offset, target).orElseThrow(() -> ReadableFile.released(lease.inode()));

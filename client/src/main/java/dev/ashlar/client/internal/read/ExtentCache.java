@@ -30,6 +30,10 @@ public final class ExtentCache implements ExtentSource {
   private long evictionCursor;
   private long lastPageEnd = -1;
   private int pageSize = ExtentPage.SMALL;
+
+  /** A lookup from here to the end of the last page starts fetching the next one. */
+  private long prefetchFrom = Long.MAX_VALUE;
+
   private long refreshedNs;
   private boolean refreshing;
 
@@ -49,6 +53,11 @@ public final class ExtentCache implements ExtentSource {
     Extent cached;
     synchronized (this) {
       cached = extents.at(offset);
+      if (offset >= prefetchFrom && offset < lastPageEnd) {
+        prefetchFrom = Long.MAX_VALUE;
+        long next = lastPageEnd;
+        world.startLight("ashlar-client-extents", () -> prefetch(next));
+      }
     }
     return cached != null ? cached : fetch(offset).getFirst();
   }
@@ -76,6 +85,14 @@ public final class ExtentCache implements ExtentSource {
     return page.extents();
   }
 
+  private void prefetch(long offset) {
+    try {
+      var _ = fetch(offset);
+    } catch (AshlarException e) {
+      LOG.debug("Could not fetch extents ahead: {}", e.getMessage());
+    }
+  }
+
   /** Pages grow while the file is read in order. */
   private synchronized int nextPageSize(long offset) {
     pageSize = offset == lastPageEnd ? Math.min(ExtentPage.LARGE, pageSize * 4) : ExtentPage.SMALL;
@@ -84,6 +101,12 @@ public final class ExtentCache implements ExtentSource {
 
   synchronized void add(ExtentPage page) {
     lastPageEnd = page.end();
+    List<Extent> listed = page.extents();
+    boolean scanning =
+        pageSize > ExtentPage.SMALL
+            && lastPageEnd < Long.MAX_VALUE
+            && extents.size() + 2 * ExtentPage.LARGE <= capacity;
+    prefetchFrom = scanning ? listed.get(listed.size() / 4).offset() : Long.MAX_VALUE;
     if (page.version() >= version) { // otherwise a commit overtook the answer
       insert(page.extents());
     }

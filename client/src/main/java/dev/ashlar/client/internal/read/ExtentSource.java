@@ -19,4 +19,18 @@ public interface ExtentSource {
   default long fileOffset(long offset) {
     return offset;
   }
+
+  /** See {@code FileReader#alignedLength}. The file must have {@code maxLength} bytes there. */
+  default int alignedLength(long offset, int maxLength) throws AshlarException {
+    long limit = offset + maxLength;
+    long boundary = offset;
+    while (boundary < limit) {
+      long next = at(boundary).end();
+      if (next > limit) {
+        break;
+      }
+      boundary = next;
+    }
+    return boundary == offset ? maxLength : (int) (boundary - offset);
+  }
 }

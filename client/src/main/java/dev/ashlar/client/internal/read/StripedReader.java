@@ -123,6 +123,11 @@ public final class StripedReader implements AutoCloseable {
         at -> Ranges.Stretch.of(extents.at(at)), offset, Ranges.end(offset, length, size()), limit);
   }
 
+  public int alignedLength(long offset, int maxLength) throws AshlarException {
+    checkRange(offset);
+    return maxLength > size() - offset ? maxLength : extents.alignedLength(offset, maxLength);
+  }
+
   public int read(long offset, ByteBuffer target) throws AshlarException {
     checkRange(offset);
     if (!target.hasRemaining()) {

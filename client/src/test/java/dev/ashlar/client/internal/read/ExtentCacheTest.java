@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.StillWorld;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
@@ -31,6 +32,7 @@ class ExtentCacheTest {
           false);
 
   private int fetches;
+  private int prefetches;
 
   private ExtentPage versionOne(long offset, int limit) {
     fetches++;
@@ -50,9 +52,47 @@ class ExtentCacheTest {
     assertEquals(2, fetches);
   }
 
+  private StillWorld worldThatPrefetchesAtOnce() {
+    return new StillWorld() {
+      @Override
+      public void startLight(String name, Runnable task) {
+        prefetches++;
+        task.run();
+      }
+    };
+  }
+
+  @Test
+  void scanFetchesItsPagesAhead() throws Exception {
+    ExtentCache cache = new ExtentCache(worldThatPrefetchesAtOnce(), this::versionOne);
+    for (int offset = 0; offset < 10_000; offset++) {
+      assertEquals(offset, cache.at(offset).offset());
+    }
+    assertEquals(2, fetches - prefetches);
+    assertEquals(12, prefetches);
+  }
+
+  @Test
+  void scatteredLookupsFetchNothingAhead() throws Exception {
+    ExtentCache cache = new ExtentCache(worldThatPrefetchesAtOnce(), this::versionOne);
+    for (int offset = 0; offset < 10_000; offset += 100) {
+      assertEquals(offset, cache.at(offset).offset());
+      assertEquals(offset + 10, cache.at(offset + 10).offset());
+    }
+    assertEquals(0, prefetches);
+  }
+
+  @Test
+  void alignedLengthEndsWithTheLastExtentThatFits() throws Exception {
+    ExtentSource tens = offset -> Extent.hole(offset / 10 * 10, offset / 10 * 10 + 10);
+    assertEquals(27, tens.alignedLength(3, 29));
+    assertEquals(20, tens.alignedLength(10, 20));
+    assertEquals(5, tens.alignedLength(3, 5));
+  }
+
   @Test
   void scanOfMoreThanTheCacheHoldsFetchesEachPageOnce() throws Exception {
-    ExtentCache cache = new ExtentCache(RealWorld.INSTANCE, this::versionOne, 2_500);
+    ExtentCache cache = new ExtentCache(worldThatPrefetchesAtOnce(), this::versionOne, 2_500);
     for (int offset = 0; offset < 10_000; offset++) {
       assertEquals(offset, cache.at(offset).offset());
     }
