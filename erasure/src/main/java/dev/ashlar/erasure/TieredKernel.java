@@ -17,8 +17,11 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 record TieredKernel(Kernel vector, Executor background, BiPredicate<Product, Transform> check)
     implements Kernel {
-  /** Compiling a product takes about as much CPU time as it saves on this much input. */
-  static final long WARM_AFTER_BYTES = 2L << 30;
+  /**
+   * Compiling a product takes about as much CPU time as it saves on 2 GiB of input. A process that
+   * runs for long should pay that early.
+   */
+  static final long WARM_AFTER_BYTES = Long.getLong("ashlar.codec.warmAfterMib", 2048) << 20;
 
   @Override
   public String name() {

@@ -103,6 +103,7 @@ final class AotTraining implements AutoCloseable {
       installCache(
           Kind.LIGHT,
           record(Kind.LIGHT, List.of(COMMAND, directory.root().toString(), settings.address())));
+      TrainingGateway.run(settings.address());
       TrainingRebuild.run(settings.address(), directory.disk(server.name(), 1));
       masterProcess.destroy();
       serverProcess.destroy();

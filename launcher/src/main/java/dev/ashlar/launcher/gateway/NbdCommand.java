@@ -17,6 +17,7 @@ import dev.ashlar.launcher.server.ServerRunner;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.nbd.CacheMode;
@@ -149,6 +150,8 @@ public final class NbdCommand implements CliCommand {
               ? scheme + "+unix:///NAME?socket=" + endpoint
               : scheme + "://" + endpoint + "/NAME");
       GarbageLimit.start(memory);
+      PayloadPool.buffer(PayloadPool.SLOT_BYTES)
+          .release(); // links native calls before a read waits for that
       ServerRunner.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
     }

@@ -66,6 +66,22 @@ public final class JavaCommand {
   static final List<String> LESS_INLINING =
       List.of("-XX:InlineSmallCode=1000", "-XX:FreqInlineSize=100");
 
+  /** A process that runs for long pays for the codec's generated kernels early. */
+  static final String EARLY_KERNELS = "-Dashlar.codec.warmAfterMib=256";
+
+  /**
+   * For the NBD gateway, C2 waits six times as long as usual, except with the codec. Code that runs
+   * once per MiB does not repay it. The start script has these too.
+   */
+  static final List<String> GATEWAY =
+      List.of(
+          "-XX:Tier4InvocationThreshold=30000",
+          "-XX:Tier4MinInvocationThreshold=4000",
+          "-XX:Tier4CompileThreshold=90000",
+          "-XX:Tier4BackEdgeThreshold=200000",
+          "-XX:CompileCommand=quiet",
+          "-XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.*::*,0.1");
+
   /** Initial old generation in MiB. The JVM exits if the AOT cache's objects do not fit. */
   private static final int CACHED_OBJECTS = 16;
 
@@ -94,7 +110,7 @@ public final class JavaCommand {
 
     private List<String> flags() {
       return switch (this) {
-        case FULL -> LESS_INLINING;
+        case FULL -> Stream.concat(LESS_INLINING.stream(), Stream.of(EARLY_KERNELS)).toList();
         case MASTER ->
             Stream.concat(
                     LESS_INLINING.stream(),
@@ -151,6 +167,9 @@ public final class JavaCommand {
       command.add(SETSID.toString());
     }
     command.addAll(java(kind));
+    if (arguments.indexOf("nbd") == 0) {
+      command.addAll(GATEWAY);
+    }
     String caches = System.getProperty(CACHES);
     if (caches != null) {
       Path cache = kind.cache(Path.of(caches));

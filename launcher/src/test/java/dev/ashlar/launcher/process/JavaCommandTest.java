@@ -43,6 +43,8 @@ class JavaCommandTest {
     String script = Files.readString(ROOT.resolve("bin/ashlar"));
     JavaCommand.LESS_INLINING.forEach(flag -> assertTrue(script.contains(flag), flag));
     JavaCommand.LATE_C2.forEach(flag -> assertTrue(script.contains(flag), flag));
+    JavaCommand.GATEWAY.forEach(flag -> assertTrue(script.contains(flag), flag));
+    assertTrue(script.contains(JavaCommand.EARLY_KERNELS));
     Matcher m = Pattern.compile("Scaling,([\\w.]+)\\*::").matcher(script);
     assertTrue(m.find());
     assertTrue(Class.forName("dev.ashlar.erasure.RowLoops").getName().startsWith(m.group(1)));

@@ -1,0 +1,83 @@
+package dev.ashlar.launcher;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.nbd.CacheMode;
+import dev.ashlar.volume.nbd.NbdClient;
+import dev.ashlar.volume.nbd.NbdServer;
+import dev.ashlar.volume.nbd.OpenExport;
+import dev.ashlar.volume.nbd.VolumeExports;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The part of a {@link AotTraining} in which a client uses a volume through the NBD gateway.
+ * Without it, a gateway's first read and first write each wait up to a second for their classes.
+ */
+@NullMarked
+final class TrainingGateway {
+  private static final String VOLUME = "gateway";
+  private static final int MIB = 1 << 20;
+  private static final int SIZE = 8 * MIB;
+  private static final int SMALL_BYTES = 4096;
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private TrainingGateway() {}
+
+  static void run(String cluster) throws IOException {
+    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster))) {
+      Volumes volumes = new Volumes(files, RealWorld.INSTANCE, AotTraining.COMMAND, TIMEOUT);
+      VolumeName name = VolumeName.parse(VOLUME);
+      volumes.create(name, SIZE, "");
+      try (AttachedVolume volume = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        volume.write(0, ByteBuffer.allocate(SIZE));
+      }
+      VolumeExports exports =
+          new VolumeExports(volumes, false, Volumes.DEFAULT_MEMORY_BYTES, CacheMode.WRITETHROUGH);
+      try (NbdServer server =
+              NbdServer.start(
+                  new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), exports, TIMEOUT);
+          SocketChannel socket = SocketChannel.open(server.address())) {
+        use(connect(OpenExport.negotiate(socket, VOLUME)));
+      } finally {
+        exports.stopBackgroundWork();
+      }
+    }
+  }
+
+  private static NbdClient connect(OpenExport export) {
+    NbdClient client = new NbdClient(TIMEOUT);
+    Thread.ofVirtual()
+        .start(() -> {
+          try {
+            client.serve(export);
+          } catch (IOException closed) {
+            client.giveUp();
+          }
+        });
+    return client;
+  }
+
+  /** Reads before it writes, because a gateway without the lease reads differently. */
+  private static void use(NbdClient client) throws IOException {
+    for (int bytes : new int[] {MIB, SMALL_BYTES}) {
+      for (int offset = 0; offset < SIZE; offset += MIB) {
+        client.read(offset, ByteBuffer.allocate(bytes));
+      }
+      for (int offset = 0; offset < SIZE; offset += MIB) {
+        client.write(offset, ByteBuffer.allocate(bytes));
+      }
+    }
+    client.trim(0, MIB);
+    client.flush();
+  }
+}
