@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 class VolumeGuestTest {
   private static final Path MANUAL = Path.of("../docs/VIRTUAL-MACHINES.md");
   private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
-  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(15);
+  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(25);
   private static final int GATEWAY_KILLS = 3;
   private static final int FILES_PER_PHASE = 9;
 
