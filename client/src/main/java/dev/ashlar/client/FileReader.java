@@ -58,7 +58,7 @@ public interface FileReader extends AutoCloseable {
    * Shortens a range so that it ends with a stored extent, if one ends within it. A series of large
    * reads that are cut this way needs the fewest requests.
    *
-   * @return at most {@code maxLength}, and more than 0 if that is
+   * @return a length from 1 to {@code maxLength}, which must be positive
    */
   default int alignedLength(long offset, int maxLength) throws AshlarException {
     return maxLength;

@@ -21,7 +21,7 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * The part of a {@link AotTraining} in which a client uses a volume through the NBD gateway.
- * Without it, a gateway's first read and first write each wait up to a second for their classes.
+ * Without it, a gateway loads those classes during its first read and its first write.
  */
 @NullMarked
 final class TrainingGateway {
@@ -57,11 +57,12 @@ final class TrainingGateway {
   private static NbdClient connect(OpenExport export) {
     NbdClient client = new NbdClient(TIMEOUT);
     Thread.ofVirtual()
+        .name("training-nbd-replies")
         .start(() -> {
           try {
             client.serve(export);
           } catch (IOException closed) {
-            client.giveUp();
+            client.giveUp(); // the only connection has ended, so open requests must fail
           }
         });
     return client;

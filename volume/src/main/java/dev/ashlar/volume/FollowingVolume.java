@@ -126,7 +126,7 @@ final class FollowingVolume {
     }
   }
 
-  /** Runs a query on the version at hand. Returns null if there is none, or it cannot answer. */
+  /** Runs a query on the pinned version. Returns null if there is none, or it cannot answer. */
   private <T> @Nullable Answer<T> tryUnconfirmed(Query<T> query) throws AshlarException {
     viewLock.readLock().lock();
     try {

@@ -150,8 +150,8 @@ public final class NbdCommand implements CliCommand {
               ? scheme + "+unix:///NAME?socket=" + endpoint
               : scheme + "://" + endpoint + "/NAME");
       GarbageLimit.start(memory);
-      PayloadPool.buffer(PayloadPool.SLOT_BYTES)
-          .release(); // links native calls before a read waits for that
+      // Sets up the pool now, or the first large read would wait for that.
+      PayloadPool.buffer(PayloadPool.SLOT_BYTES).release();
       ServerRunner.untilStopped(() -> stop(server, exports, fs));
       return ExitCode.GOOD;
     }

@@ -138,7 +138,7 @@ final class Prefetcher {
         start(window);
       }
     } catch (AshlarException e) {
-      pause();
+      pause(); // read-ahead is optional; a read that needs these extents gets the error itself
     }
   }
 
