@@ -9,7 +9,7 @@ import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
-import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.BitSet;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -19,13 +19,18 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class DirectReads {
-  /** Takes 128 KiB, and recognizes most reads of the last few GiB. */
-  private static final int REMEMBERED = 1 << 14;
+  /** The set takes up to 1 MiB. */
+  private static final int HASH_BITS = 23;
+
+  /** Reads of at least 128 GiB. By then, 3 % of first reads are mistaken for repeated ones. */
+  private static final int MAX_REMEMBERED = 1 << 18;
 
   private static final long MIX = 0x9E3779B97F4A7C15L;
 
-  /** Hashes of recent reads, each at the index that some of its bits select. */
-  private final AtomicLongArray recent = new AtomicLongArray(REMEMBERED);
+  /** The hashes of recent reads. */
+  private final BitSet recent = new BitSet();
+
+  private int remembered;
 
   /** Notes a client's read, and returns whether it is large and was not seen recently. */
   boolean isFirstLargeRead(ReadBlock read) {
@@ -35,7 +40,19 @@ final class DirectReads {
     BlockKey block = read.block();
     long hash = ((block.chunk() * MIX + block.version()) * MIX + block.index()) * MIX;
     hash = (hash + read.offset() / PayloadPool.MIN_ALIGNED_BYTES) * MIX;
-    return recent.getAndSet((int) (hash >>> 40) % REMEMBERED, hash) != hash;
+    return remember((int) (hash >>> (Long.SIZE - HASH_BITS)));
+  }
+
+  private synchronized boolean remember(int hash) {
+    if (recent.get(hash)) {
+      return false;
+    }
+    if (++remembered > MAX_REMEMBERED) {
+      recent.clear();
+      remembered = 1;
+    }
+    recent.set(hash);
+    return true;
   }
 
   /** Returns false if the read still has to be answered through the page cache. */

@@ -30,8 +30,18 @@ final class DirectReadsTest {
   }
 
   @Test
-  void mostReadsOfAGibibyteAreRecognizedAgain() {
-    assertEquals(1024, IntStream.range(0, 1024).filter(i -> isDirect(i, 0, 0, MIB)).count());
-    assertTrue(IntStream.range(0, 1024).filter(i -> isDirect(i, 0, 0, MIB)).count() < 100);
+  void aRepeatedScanOf64GibibytesGoesThroughThePageCache() {
+    assertTrue(directReads(0, 65_536) > 64_000);
+    assertEquals(0, directReads(0, 65_536));
+  }
+
+  @Test
+  void firstReadsStayDirectAfterTerabytes() {
+    var _ = directReads(0, 4_000_000);
+    assertTrue(directReads(4_000_000, 4_010_000) > 9_500);
+  }
+
+  private long directReads(int firstChunk, int endChunk) {
+    return IntStream.range(firstChunk, endChunk).filter(i -> isDirect(i, 0, 0, MIB)).count();
   }
 }
