@@ -55,7 +55,7 @@ final class Compactor {
    * What must remain while it is this disk's turn. The reserve may be partly gone: btrfs reports
    * its use late, and other programs may write to the file system.
    */
-  private static final long LAST_SPARE_BYTES = 2L << 20;
+  private static final long SPARE_IN_TURN_BYTES = 2L << 20;
 
   /** The active segment is closed early to free at least this much. */
   private static final long ROLL_WASTE_BYTES = 4L << 20;
@@ -218,7 +218,8 @@ final class Compactor {
   /** Whether the file system has space for a copy of the segment's live bytes. */
   private boolean fits(Segment s) throws IOException {
     long left = liveBytes(s);
-    long spare = hasTurn() ? LAST_SPARE_BYTES : Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
+    long spare =
+        hasTurn() ? SPARE_IN_TURN_BYTES : Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
     return state.log.usableBytes() > left + writer.capacity.spareBytes(spare);
   }
 

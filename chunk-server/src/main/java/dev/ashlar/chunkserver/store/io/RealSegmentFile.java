@@ -29,7 +29,7 @@ public final class RealSegmentFile implements SegmentFile {
   private final Path path;
   private final RealDiskIo owner;
 
-  /** Space is preallocated in steps of this many bytes. */
+  /** Space is preallocated in steps of this many bytes, as long as they fit. */
   public static final long RESERVE = 4 << 20;
 
   private @Nullable FileChannel writer;
@@ -129,15 +129,20 @@ public final class RealSegmentFile implements SegmentFile {
     if (end <= reserved) {
       return true;
     }
-    long to = (end + RESERVE - 1) / RESERVE * RESERVE;
-    return switch (LinuxFiles.reserve(path, reserved, to - reserved)) {
-      case DONE -> {
-        reserved = to;
-        yield true;
+    for (long step : new long[] {RESERVE, DirectAppender.PAGE}) { // compaction needs the last MiB
+      long to = Math.ceilDiv(end, step) * step;
+      switch (LinuxFiles.reserve(path, reserved, to - reserved)) {
+        case DONE -> {
+          reserved = to;
+          return true;
+        }
+        case UNABLE -> {
+          return false;
+        }
+        case FULL -> {}
       }
-      case FULL -> throw new NoSpaceException("The file system of " + path + " is full");
-      case UNABLE -> false;
-    };
+    }
+    throw new NoSpaceException("The file system of " + path + " is full");
   }
 
   /**

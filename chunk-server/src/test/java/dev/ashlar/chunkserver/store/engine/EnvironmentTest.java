@@ -9,11 +9,15 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.io.Mount;
+import dev.ashlar.chunkserver.store.io.NoSpaceException;
+import dev.ashlar.chunkserver.store.io.RealDiskIo;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -61,13 +65,7 @@ class EnvironmentTest {
   @Test
   @Timeout(240)
   void fullBtrfsGivesDeletedSpaceBack() throws Exception {
-    Path mount = Files.createDirectory(dir.resolve("mount"));
-    boolean mounted =
-        shell(
-            "truncate -s 400M image && mkfs.btrfs -q image && mount -o loop,commit=1 image mount");
-    String needs = "needs root, loop devices and btrfs-progs";
-    assertTrue(mounted || !"true".equals(System.getenv("CI")), needs);
-    assumeTrue(mounted, needs);
+    Path mount = mount("btrfs", "400M");
     int blockBytes = 300_000;
     try (DiskStore store = DiskStore.open(mount, DiskOptions.of(400 << 20))) {
       List<BlockKey> deleted = new ArrayList<>();
@@ -92,6 +90,38 @@ class EnvironmentTest {
     } finally {
       assertTrue(shell("umount mount"));
     }
+  }
+
+  @Test
+  void aSegmentCanUseTheLastMebibytesOfItsFileSystem() throws Exception {
+    Path mount = mount("ext4", "32M");
+    try {
+      assertTrue(
+          shell(
+              "fallocate -l 3M mount/spare; ! cat /dev/zero > mount/filler && rm mount/spare && sync -f mount"));
+      try (RealDiskIo io = new RealDiskIo(mount);
+          SegmentFile segment = io.create("segment")) {
+        segment.write(0, ByteBuffer.wrap(Bytes.random(1, 2 << 20)));
+        segment.sync();
+        assertEquals(2 << 20, segment.size());
+        assertThrows(
+            NoSpaceException.class, () -> segment.write(2 << 20, ByteBuffer.allocate(4 << 20)));
+      }
+    } finally {
+      assertTrue(shell("umount mount"));
+    }
+  }
+
+  private Path mount(String type, String size) throws IOException, InterruptedException {
+    Path mount = Files.createDirectory(dir.resolve("mount"));
+    boolean mounted =
+        shell(
+            "truncate -s %s image && mkfs.%s -q image && mount -o loop,commit=1 image mount"
+                .formatted(size, type));
+    String needs = "needs root, loop devices and mkfs." + type;
+    assertTrue(mounted || !"true".equals(System.getenv("CI")), needs);
+    assumeTrue(mounted, needs);
+    return mount;
   }
 
   private boolean shell(String command) throws IOException, InterruptedException {
