@@ -20,6 +20,9 @@ public final class FeatureGate {
 
   /** The lowest level at which the command may be written to the log. */
   public static int neededLevel(LogCommand command) {
+    if (command instanceof AccessCommand.Authenticated a) {
+      return Math.max(FeatureLevel.JOURNAL, neededLevel(a.command()));
+    }
     boolean setsLevel =
         command instanceof ContentLogCommand.InitAtLevel
             || command instanceof ContentLogCommand.RaiseLevel;
@@ -42,6 +45,9 @@ public final class FeatureGate {
   }
 
   private static Class<?> type(LogCommand command) {
+    if (command instanceof AccessCommand.Authenticated a) {
+      return type(a.command());
+    }
     return command instanceof LogCommand.ClientCommand c
         ? c.command().getClass()
         : command.getClass();

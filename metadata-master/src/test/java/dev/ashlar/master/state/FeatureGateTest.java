@@ -1,0 +1,24 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Command;
+import org.junit.jupiter.api.Test;
+
+final class FeatureGateTest {
+  private static int levelWithCredentials(Command command) {
+    return FeatureGate.neededLevel(
+        new AccessCommand.Authenticated(
+            new Caller("alice", 0, 0, "/", ""),
+            new LogCommand.ClientCommand(1, 1, 1, command, "")));
+  }
+
+  @Test
+  void aCommandWithItsSenderNeedsTheLevelsOfBoth() {
+    assertEquals(FeatureLevel.JOURNAL, levelWithCredentials(new Command.Unlink(1, "a")));
+    assertEquals(
+        FeatureLevel.STEPWISE, levelWithCredentials(new Command.BreakLease(2, "", new byte[0])));
+  }
+}
