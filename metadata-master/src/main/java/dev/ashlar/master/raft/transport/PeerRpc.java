@@ -269,6 +269,27 @@ public final class PeerRpc implements RaftServerRpc {
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
       throws IOException {
+    AppendEntriesReplyProto reply = sendAppend(request);
+    if (reply.getResult() == AppendResult.NOT_LEADER) {
+      throw rejected(RaftPeerId.valueOf(request.getServerRequest().getReplyId()));
+    }
+    return reply;
+  }
+
+  /**
+   * Leaves a follower's NOT_LEADER to a separate heartbeat. An appender would take Ratis's lock to
+   * report it, and a leader that steps down holds that lock while it waits, for up to 5 s, for its
+   * appenders to stop.
+   */
+  private IOException rejected(RaftPeerId follower) {
+    LogAppender appender = appenders.get(follower);
+    if (appender != null) {
+      startHeartbeat(appender);
+    }
+    return new IOException(follower + " does not accept " + self.name() + " as its leader");
+  }
+
+  private AppendEntriesReplyProto sendAppend(AppendEntriesRequestProto request) throws IOException {
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(
             call(
@@ -311,7 +332,12 @@ public final class PeerRpc implements RaftServerRpc {
       installing.remove(to);
     }
     unresponsive.remove(to);
-    return InstallSnapshotReplyProto.parseFrom(answer);
+    InstallSnapshotReplyProto reply = InstallSnapshotReplyProto.parseFrom(answer);
+    if (reply.getResult() == InstallSnapshotResult.NOT_LEADER) {
+      LockSupport.parkNanos(RETRY_NS);
+      throw rejected(to);
+    }
+    return reply;
   }
 
   @Override
@@ -412,7 +438,7 @@ public final class PeerRpc implements RaftServerRpc {
     FollowerInfo follower = appender.getFollower();
     try {
       AppendEntriesReplyProto reply =
-          appendEntries(appender.newAppendEntriesRequest(CallId.getAndIncrement(), true));
+          sendAppend(appender.newAppendEntriesRequest(CallId.getAndIncrement(), true));
       follower.updateLastRpcResponseTime();
       unresponsive.remove(follower.getId());
       if (reply.getResult() == AppendResult.NOT_LEADER) {

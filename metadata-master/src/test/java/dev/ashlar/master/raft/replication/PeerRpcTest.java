@@ -193,6 +193,38 @@ public final class PeerRpcTest {
     }
   }
 
+  /** The appender would wait for the lock that a leader holds while it waits for the appender. */
+  @Test
+  void aHigherTermIsReportedByAnotherThreadThanTheAppenders() throws Exception {
+    String follower = "127.0.0.1:" + Ports.free();
+    AppendEntriesRequestProto request =
+        AppendEntriesRequestProto.newBuilder()
+            .setServerRequest(VOTE_REQUEST.getServerRequest())
+            .build();
+    AppendEntriesReplyProto rejection =
+        AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).setTerm(7).build();
+    CompletableFuture<Thread> reporter = new CompletableFuture<>();
+    LogAppender appender =
+        fake(
+            LogAppender.class,
+            method ->
+                switch (method) {
+                  case "getFollowerId" -> RaftPeerId.valueOf("n2");
+                  case "getFollower" -> fake(FollowerInfo.class, _ -> RaftPeerId.valueOf("n2"));
+                  case "newAppendEntriesRequest" -> request;
+                  case "onFollowerTerm" -> reporter.complete(Thread.currentThread());
+                  default -> false;
+                });
+    try (PeerServer peer = new PeerServer("n2", address(follower), _ -> rejection);
+        PeerRpc rpc = rpc("127.0.0.1:" + Ports.free(), Map.of())) {
+      peer.start();
+      rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n2", follower))));
+      rpc.registerAppender(appender);
+      assertThrows(IOException.class, () -> rpc.appendEntries(request));
+      assertNotEquals(Thread.currentThread(), reporter.get(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+    }
+  }
+
   /** A library that is starting throws. Nobody would hear of this master again. */
   @Test
   void whatTheLibraryRefusesIsNotWaitedFor() throws Exception {
