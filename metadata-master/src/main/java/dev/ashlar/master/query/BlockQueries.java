@@ -4,6 +4,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.GroupDigests;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
+import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -15,6 +16,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.List;
@@ -89,6 +91,12 @@ public final class BlockQueries {
       List<BlockKey> found,
       List<BlockKey> wrong,
       List<BlockKey> spare) {}
+
+  /** Whether a committed chunk needs this sealed block on this disk. */
+  public boolean isNeeded(DiskBlock b) {
+    BlockEntry sealed = new BlockEntry(b.block(), b.group(), 0, 0, 0, true);
+    return new BlockReportChecker(t).classify(b.disk(), sealed) == BlockFate.NEEDED;
+  }
 
   /** Classifies up to {@value #MAX_EXPLAINED} blocks on a disk, for diagnostics. */
   public MasterReply.Explained explain(long disk, List<BlockEntry> blocks) throws AshlarException {

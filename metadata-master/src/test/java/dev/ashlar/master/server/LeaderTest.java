@@ -277,6 +277,35 @@ final class LeaderTest {
   }
 
   @Test
+  void aBlockThatIsRebuiltTooLateIsLookedFor() throws Exception {
+    TestCluster.Client client = c.new Client(6);
+    MasterReply.Opened o = staged(client);
+    commit(client, o, "f");
+    ChunkPlace p = o.chunks().getFirst();
+    FakeServer lost = holder(p.blocks().getFirst().disk());
+    FakeServer spare =
+        servers.stream()
+            .filter(s -> p.blocks().stream().noneMatch(b -> b.disk() == s.disk))
+            .findFirst()
+            .orElseThrow();
+    lost.lists = false;
+    await("a rebuild", () -> tasks(spare, Task.Rebuild.class).findAny().isPresent());
+    answerDigestRequests(spare);
+    client.submit(new Command.Unlink(1, "f"));
+    await("the chunk's removal", () -> status().rebuild().pendingBlocks() == 0);
+    answerDigestRequests(spare);
+    spare.finishTasks();
+    await("another comparison", () -> spare.wanted.contains(spare.disk));
+  }
+
+  private void answerDigestRequests(FakeServer empty) throws AshlarException {
+    while (empty.wanted.remove(empty.disk)) {
+      c.call(new MasterRequest.BlockDigests(empty.name, empty.disk, List.of()));
+      empty.beat(c);
+    }
+  }
+
+  @Test
   void aBatchedRebuildResultDoesNotOverrideALaterReportOfDamage() throws Exception {
     TestCluster.Client client = c.new Client(7);
     List<BadBlock> damaged = new ArrayList<>();

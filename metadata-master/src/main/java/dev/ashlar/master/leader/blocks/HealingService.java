@@ -13,6 +13,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.Tokens;
@@ -314,6 +315,11 @@ public final class HealingService {
       }
     }
     batch.forEach(rebuilt -> liveness.compareSoon(misplaced.remove(rebuilt.block())));
+    // A task still runs after its disk has left the group, or its chunk was deleted.
+    metadata
+        .read(txn -> batch.stream().filter(b -> !new BlockQueries(txn).isNeeded(b)).toList())
+        .forEach(surplus -> liveness.compareSoon(surplus.disk()));
+
     if (dispatcher.runningRebuilds() == 0) {
       wakeUp.run(); // to promote the replacements
     }
