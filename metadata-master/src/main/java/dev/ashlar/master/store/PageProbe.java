@@ -300,7 +300,9 @@ final class PageProbe implements Closeable {
     if (otherTables.get((int) number)) {
       throw new Damaged("page " + number + " of " + path + " is referred to twice");
     }
-    otherTables.set((int) number, readingOtherTables);
+    if (readingOtherTables) {
+      otherTables.set((int) number);
+    }
     ByteBuffer bytes = read(number * pageBytes, (int) length);
     if (bytes.getLong(0) != number || bytes.getChar(10) != kind) {
       throw damaged(number);
