@@ -21,7 +21,7 @@ final class Prefetcher {
   private static final int WINDOWS_AHEAD = 2;
 
   /** Holds a chunk of a sequential writer: 4 MiB and its footers. */
-  private static final int MAX_WINDOW_BYTES = 17 << 18;
+  private static final int MAX_WINDOW_BYTES = (4 << 20) + (256 << 10);
 
   private static final int MIN_WINDOW_BYTES = 256 << 10;
 
@@ -68,7 +68,7 @@ final class Prefetcher {
 
   private long idleFrontier;
 
-  /** Set while a thread looks for the end of the next window, which may ask the leader. */
+  /** Set while a background task looks for the ends of windows, which may ask the leader. */
   private boolean planning;
 
   private @Nullable Long failedNs;
@@ -84,12 +84,8 @@ final class Prefetcher {
    * @return the offset of the first byte that is still to be read
    */
   long read(long offset, ByteBuffer target) {
-    if (beginPlanning(offset, target.remaining())) {
-      try {
-        startWindows();
-      } finally {
-        endPlanning();
-      }
+    if (beginPlanning(offset, target.remaining()) && !tryStart(this::startWindows)) {
+      endPlanning();
     }
     long at = offset;
     for (Window window = acquire(at, target); window != null; window = acquire(at, target)) {
@@ -108,7 +104,7 @@ final class Prefetcher {
     return at;
   }
 
-  /** Notes a read, and returns whether its thread is to start further windows. */
+  /** Notes a read, and returns whether further windows are to be started. */
   private synchronized boolean beginPlanning(long offset, int length) {
     if (!extendsRun(offset, length) || planning || isPaused()) {
       return false;
@@ -119,7 +115,7 @@ final class Prefetcher {
       windows.clear();
       windowBytes = size;
     }
-    planning = size > 0;
+    planning = nextGap() != null;
     return planning;
   }
 
@@ -135,18 +131,23 @@ final class Prefetcher {
         if (window == null) {
           return;
         }
-        start(window);
+        if (!tryStart(() -> load(window))) {
+          window.loaded.complete(false);
+        }
       }
     } catch (AshlarException e) {
       pause(); // read-ahead is optional; a read that needs these extents gets the error itself
+    } finally {
+      endPlanning();
     }
   }
 
-  private void start(Window window) {
+  private boolean tryStart(Runnable task) {
     try {
-      config.readers().execute(() -> load(window));
+      config.readers().execute(task);
+      return true;
     } catch (RuntimeException | OutOfMemoryError e) { // no thread could be started
-      window.loaded.complete(false);
+      return false;
     }
   }
 

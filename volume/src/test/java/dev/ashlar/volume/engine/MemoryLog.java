@@ -37,6 +37,9 @@ public final class MemoryLog implements LogFile {
   /** The reads that crossed the end of such a piece. */
   int straddlingReads;
 
+  /** The calls of {@link #alignedLength}. */
+  int alignments;
+
   int syncs;
 
   private final TreeMap<Long, byte[]> blocks = new TreeMap<>();
@@ -85,6 +88,11 @@ public final class MemoryLog implements LogFile {
 
   @Override
   public int alignedLength(long offset, int maxLength) {
+    alignments++;
+    return pieceLength(offset, maxLength);
+  }
+
+  private int pieceLength(long offset, int maxLength) {
     return pieceBytes == 0
         ? maxLength
         : (int) Math.min(maxLength, pieceBytes - offset % pieceBytes);
@@ -94,7 +102,7 @@ public final class MemoryLog implements LogFile {
   public void read(long offset, ByteBuffer target) throws AshlarException {
     hook.run("read");
     synchronized (this) {
-      straddlingReads += alignedLength(offset, target.remaining()) < target.remaining() ? 1 : 0;
+      straddlingReads += pieceLength(offset, target.remaining()) < target.remaining() ? 1 : 0;
       assertTrue(offset + target.remaining() <= size(), "read of uncommitted bytes");
       if (lost.overlaps(
           offset / BLOCK_BYTES, Math.ceilDiv(offset + target.remaining(), BLOCK_BYTES))) {

@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Queue;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -71,6 +73,21 @@ final class ReadAheadTest {
     assertTrue(windows.get() > 50, windows + " windows");
     assertTrue(
         log.straddlingReads <= 2, log.straddlingReads + " reads, of those before read-ahead");
+  }
+
+  @Test
+  void aReaderDoesNotWaitForTheLookupsOfReadAhead() throws AshlarException {
+    Queue<Runnable> background = new ArrayDeque<>();
+    VolumeConfig config =
+        new VolumeConfig(
+            2048, 256, 512, 1024, () -> 40 * MIB, 1L << 40, () -> 0, background::add, () -> {});
+    volume = Volume.openReadOnly(log, config);
+    for (int offset = 0; offset < 4 * MIB; offset += READ_BYTES) {
+      check(offset);
+    }
+    assertEquals(0, log.alignments);
+    background.remove().run();
+    assertTrue(log.alignments > 0);
   }
 
   @Test
