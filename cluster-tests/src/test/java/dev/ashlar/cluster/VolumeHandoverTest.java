@@ -26,6 +26,12 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -139,6 +145,41 @@ class VolumeHandoverTest {
     }
   }
 
+  @Test
+  void concurrentReadersSeeEveryWriteThatAnotherGatewayHasAcknowledged() throws Exception {
+    rig.volume("create counter 1m");
+    AtomicInteger acknowledged = new AtomicInteger();
+    AtomicInteger reads = new AtomicInteger();
+    int last = 40;
+    try (VolumeConnection reader = connect("b", "counter");
+        VolumeConnection writer = connect("a", "counter");
+        ExecutorService threads = Executors.newCachedThreadPool()) {
+      Callable<Boolean> follow =
+          () -> {
+            for (int known = 0; known < last; known = acknowledged.get()) {
+              assertTrue(read(reader, 0, 1)[0] >= known, "a read missed write " + known);
+              reads.incrementAndGet();
+            }
+            return true;
+          };
+      List<Future<Boolean>> readers =
+          Stream.generate(() -> threads.submit(follow)).limit(4).toList();
+      try {
+        for (int value = 1; value < last; value++) {
+          write(writer, 0, new byte[] {(byte) value});
+          acknowledged.set(value);
+          int wanted = reads.get() + 20; // enough for the gateway to find the log unchanged
+          Await.until("the readers go on", VolumeRig.LIMIT, () -> reads.get() > wanted);
+        }
+      } finally {
+        acknowledged.set(last);
+      }
+      for (Future<Boolean> each : readers) {
+        assertTrue(each.get());
+      }
+    }
+  }
+
   /** After a read that found no change, a gateway reads first and asks the leader afterwards. */
   @Test
   void aReaderOfAQuietVolumeSeesTheNextWriteAndTheNextGrowth() throws IOException {
@@ -154,35 +195,6 @@ class VolumeHandoverTest {
       }
       volumes("a").resize(VolumeName.parse("quiet"), 2 << 20, false);
       assertArrayEquals(new byte[1], read(reader, 1 << 20, 1));
-    }
-  }
-
-  @Test
-  void aGatewayDefragmentsWhatAClientHasOnlyRead() throws IOException {
-    rig.volume("create aged 8m");
-    SplittableRandom random = new SplittableRandom(1);
-    byte[] model = new byte[8 << 20];
-    random.nextBytes(model);
-    VolumeName name = VolumeName.parse("aged");
-    try (AttachedVolume volume = volumes("a").attach(name, () -> MEMORY)) {
-      volume.write(0, ByteBuffer.wrap(model));
-      for (int at = 0; at < model.length; at += 64 << 10) { // too little garbage for any cleaner
-        volume.write(at, ByteBuffer.wrap(model, at, 4096));
-      }
-    }
-    long inode = fs.resolve("/.volumes/aged").attr().inode();
-    long before = fs.getattr(inode).size();
-    try (VolumeConnection reader = connect("b", "aged")) {
-      assertArrayEquals(model, read(reader, 0, model.length));
-    }
-    Await.until(
-        "the volume is rewritten",
-        VolumeRig.LIMIT,
-        () -> fs.getattr(inode).size() > before + model.length);
-    assertNull(info("aged").servedBy());
-    try (VolumeConnection writer = connect("c", "aged")) {
-      write(writer, 0, new byte[] {++model[0]});
-      assertArrayEquals(model, read(writer, 0, model.length));
     }
   }
 

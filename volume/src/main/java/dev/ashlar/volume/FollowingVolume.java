@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a volume without its lease, from a pinned version, which the writer's cleaner cannot punch.
- * Each query sees every write that was durable when it began, because it counts only if the leader
- * was asked for the log's version after that. While the log does not change, a query asks last: by
- * then a concurrent one has usually done so. Thread-safe.
+ * A result is returned only after a check of the log's version that began after the query, so it
+ * includes every write that was durable by then. While the log is unchanged, the query runs first,
+ * so that it can share a concurrent check. Thread-safe.
  */
 @NullMarked
 final class FollowingVolume {
@@ -43,11 +43,11 @@ final class FollowingVolume {
   private final AtomicLong refreshesStarted = new AtomicLong();
   private volatile long lastRefresh;
 
-  /** Counts the versions that were read. Changed under the write lock. */
+  /** Counts the replacements of the pinned version. Changed under the write lock. */
   private final AtomicLong generation = new AtomicLong();
 
   /** Whether the last refresh found the log unchanged. */
-  private volatile boolean quiet;
+  private volatile boolean logUnchanged;
 
   private volatile long lastUsedNs;
   private volatile @Nullable View view;
@@ -57,7 +57,13 @@ final class FollowingVolume {
     T run(Volume volume) throws AshlarException;
   }
 
-  private record Answer<T>(T value, long generation) {}
+  /** The result or failure of a query, which counts only if its generation is still current. */
+  private record Answer<T>(Outcome<T> outcome, long generation) {}
+
+  @FunctionalInterface
+  private interface Outcome<T> {
+    T get() throws AshlarException;
+  }
 
   private record View(Volume volume, MovingLog log) {}
 
@@ -103,16 +109,18 @@ final class FollowingVolume {
   /** Fails with NOT_FOUND if the log was removed, and with RETRY if the pin has lapsed. */
   <T> T query(Query<T> query) throws AshlarException {
     lastUsedNs = world.nanoTime();
-    long tooEarly = refreshesStarted.get();
+    long refreshesBeforeQuery = refreshesStarted.get();
     try {
-      Answer<T> early = quiet ? tryUnconfirmed(query) : null;
-      if (early != null && lastRefresh > tooEarly && generation.get() == early.generation) {
-        return early.value;
+      Answer<T> early = logUnchanged ? tryUnconfirmed(query) : null;
+      if (early != null
+          && lastRefresh > refreshesBeforeQuery
+          && generation.get() == early.generation) {
+        return early.outcome.get();
       }
-      View current = refreshAndLock(tooEarly);
+      View current = refreshAndLock(refreshesBeforeQuery);
       try {
         return early != null && generation.get() == early.generation
-            ? early.value
+            ? early.outcome.get()
             : query.run(current.volume);
       } finally {
         viewLock.readLock().unlock();
@@ -126,34 +134,41 @@ final class FollowingVolume {
     }
   }
 
-  /** Runs a query on the pinned version. Returns null if there is none, or it cannot answer. */
-  private <T> @Nullable Answer<T> tryUnconfirmed(Query<T> query) throws AshlarException {
+  /** Runs a query on the pinned version. Returns null if there is none. */
+  private <T> @Nullable Answer<T> tryUnconfirmed(Query<T> query) {
     viewLock.readLock().lock();
     try {
       View current = view;
-      return current == null ? null : new Answer<>(query.run(current.volume), generation.get());
-    } catch (AshlarException e) {
-      quiet = false; // a newer version may not need the bytes that failed
-      if (e.code() == ErrorCode.INVALID || e.code() == ErrorCode.DATA_LOST) {
+      if (current == null) {
         return null;
       }
-      throw e;
+      T value = query.run(current.volume);
+      return new Answer<>(() -> value, generation.get());
+    } catch (AshlarException e) { // a newer version may not need the bytes that failed
+      return new Answer<>(
+          () -> {
+            throw e;
+          },
+          generation.get());
     } finally {
       viewLock.readLock().unlock();
     }
   }
 
-  /** Returns, with the read lock held, a view that a refresh after {@code tooEarly} has checked. */
-  private View refreshAndLock(long tooEarly) throws AshlarException {
+  /**
+   * Returns, with the read lock held, a view that a refresh after {@code refreshesBeforeQuery} has
+   * checked.
+   */
+  private View refreshAndLock(long refreshesBeforeQuery) throws AshlarException {
     refreshLock.lock();
     try {
       View current = view;
-      if (current == null || lastRefresh <= tooEarly) {
+      if (current == null || lastRefresh <= refreshesBeforeQuery) {
         long refresh = refreshesStarted.incrementAndGet();
-        quiet =
+        logUnchanged =
             current != null
                 && fs.getattr(inode).version() == current.log.pinned.reader().attr().version();
-        if (current == null || !quiet) {
+        if (current == null || !logUnchanged) {
           current = advance();
         }
         lastRefresh = refresh;

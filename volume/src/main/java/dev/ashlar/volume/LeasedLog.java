@@ -112,6 +112,11 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     return fenced;
   }
 
+  /** Whether this is the background cleaner, and a writer has taken over, as it may. */
+  boolean wasPreempted() {
+    return fenced && token.isCleaner();
+  }
+
   /** Whether only the background cleaner has taken the lease since this writer held it. */
   boolean wasOnlyCleaned() {
     return onlyCleaned;

@@ -143,7 +143,7 @@ final class Maintenance {
         more = step.run();
         failing = false;
       } catch (AshlarException e) {
-        if (!failing && !stopped) {
+        if (!failing && !stopped && !log.wasPreempted()) {
           LOG.warn("{} volume {} failed: {}", activity, name, e.getMessage());
         }
         failing = true;
