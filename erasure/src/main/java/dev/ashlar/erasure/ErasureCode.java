@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * --add-modules=jdk.incubator.vector} or {@code
  * --add-exports=java.base/jdk.internal.module=ALL-UNNAMED}, encoding and each loss pattern move to
  * faster code once a background thread has compiled and checked it: after {@link #warmUp}, or after
- * 2 GiB of input. The system property {@value Kernels#PROPERTY} forces one kernel.
+ * 2 GiB of input (256 MiB in the servers and gateways). The system property {@value
+ * Kernels#PROPERTY} forces one kernel.
  */
 public final class ErasureCode {
   /** The maximum number of shards in a code, data and parity together. */

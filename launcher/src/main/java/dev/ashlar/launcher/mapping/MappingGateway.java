@@ -46,7 +46,7 @@ final class MappingGateway {
     Mapping.stop(mapping.gateway(), Duration.ZERO);
     Files.deleteIfExists(mapping.socket());
     Process process =
-        new ProcessBuilder(JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments))
+        new ProcessBuilder(JavaCommand.gateway(MEMORY, arguments))
             .redirectErrorStream(true)
             .start();
     try {

@@ -162,14 +162,22 @@ public final class JavaCommand {
    * terminal does not reach it.
    */
   public static List<String> server(Kind kind, Memory memory, List<String> arguments) {
+    return server(kind, List.of(), memory, arguments);
+  }
+
+  /** Like {@link #server}, for an NBD gateway. */
+  public static List<String> gateway(Memory memory, List<String> arguments) {
+    return server(Kind.FULL, GATEWAY, memory, arguments);
+  }
+
+  private static List<String> server(
+      Kind kind, List<String> jitFlags, Memory memory, List<String> arguments) {
     List<String> command = new ArrayList<>();
     if (Files.isExecutable(SETSID)) {
       command.add(SETSID.toString());
     }
     command.addAll(java(kind));
-    if (arguments.indexOf("nbd") == 0) {
-      command.addAll(GATEWAY);
-    }
+    command.addAll(jitFlags);
     String caches = System.getProperty(CACHES);
     if (caches != null) {
       Path cache = kind.cache(Path.of(caches));
