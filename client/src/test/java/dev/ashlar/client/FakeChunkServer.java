@@ -75,6 +75,10 @@ final class FakeChunkServer implements AutoCloseable {
   final AtomicInteger refusedBatches = new AtomicInteger();
   private int reads;
   private int refusals;
+
+  /** Bounded, because a writer rightly gives up a server whose backoff adds up to 0.6 s. */
+  private int refusalsInARow;
+
   private Random random = new Random(0);
   private int badSlice = -1;
 
@@ -173,8 +177,10 @@ final class FakeChunkServer implements AutoCloseable {
             throw new AshlarException(
                 ErrorCode.NO_SPACE, "disk " + disk + " is full: delete files or add disks");
         case ChunkRequest.WriteBlock _
-            when fault == Fault.BUSY || fault == Fault.OFTEN_BUSY && random.nextInt(4) == 0 -> {
+            when fault == Fault.BUSY
+                || fault == Fault.OFTEN_BUSY && refusalsInARow < 2 && random.nextInt(4) == 0 -> {
           refusals++;
+          refusalsInARow++;
           throw new AshlarException(ErrorCode.RETRY, "disk " + disk + " is behind: try again soon");
         }
         case ChunkRequest.WriteBlock w -> {
@@ -183,6 +189,7 @@ final class FakeChunkServer implements AutoCloseable {
             return;
           }
           request.reply(write(w, request));
+          refusalsInARow = 0;
         }
         case ChunkRequest.SealBlock s -> request.reply(seal(s));
         case ChunkRequest.ReadBlock r -> {

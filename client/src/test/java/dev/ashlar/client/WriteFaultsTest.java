@@ -80,7 +80,8 @@ class WriteFaultsTest {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
     System.out.println("WriteFaultsTest: -Dashlar.seed=" + seed);
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
-        AshlarFileSystem fs = cluster.connect()) {
+        InstantNetwork network = new InstantNetwork();
+        AshlarFileSystem fs = network.connect(cluster.config())) {
       cluster.servers.forEach(s -> s.oftenBusy(seed + s.disk()));
       byte[] content = FakeCluster.bytes(seed, 300 * STRIPE + 99);
       Attr attr = FakeCluster.put(fs, "f", content);
