@@ -98,8 +98,28 @@ final class Browser implements AutoCloseable {
     return found.orElseThrow(() -> new AssertionError(name + " is not installed")).toString();
   }
 
-  void open(String url) throws Exception {
-    post("/url", Map.of("url", url), "value");
+  /**
+   * Opens a page, and reloads it until it is complete. Chromium cancels its requests whenever an
+   * address of this machine changes, and tests that run in parallel create networks.
+   */
+  void open(String url) {
+    Await.until(
+        url + " opens",
+        LIMIT,
+        () -> {
+          post("/url", Map.of("url", url), "value");
+          return true;
+        });
+    Await.until(
+        url + " is complete",
+        LIMIT,
+        () -> {
+          if (count("body.neterror, main > noscript") == 0) {
+            return true;
+          }
+          post("/refresh", Map.of(), "value");
+          return false;
+        });
   }
 
   String evaluate(String expression) throws Exception {
