@@ -135,9 +135,10 @@ class VolumeGuestTest {
 
   /**
    * The guest runs this build from the host's read-only root. Its only network is a relay from its
-   * own loopback ports to those of the cluster.
+   * own loopback ports to those of the cluster. Each emulated JVM needs a minute to start.
    */
   @Test
+  @Tag("slow")
   void mapUsesTheKernelsNbdDriverAndOutlivesItsGateway() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
         VolumeRig rig = VolumeShell.rig(cluster, dir)) {
@@ -158,7 +159,7 @@ class VolumeGuestTest {
           ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0
           for port in $(seq %d %d); do nc -ll -p $port -e nc 10.0.2.100 $port & done
           export ASHLAR_CLUSTER=%s HOME=/run
-          export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:-UsePerfData -Djava.io.tmpdir=/run -Dashlar.erasure.kernel=scalar'
+          export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:-UsePerfData -Djava.io.tmpdir=/run -Dashlar.erasure.kernel=scalar'
           volume() { chroot /host %s volume "$@"; }
           pid() { cat /host/run/ashlar-mappings/*/$1.pid; }
           trap 'dmesg | tail; cat /host/run/.local/state/ashlar/*' EXIT

@@ -10,6 +10,7 @@ public final class Await {
   public static final int TIMEOUT_FACTOR = Math.max(1, Integer.getInteger("ashlar.patience", 1));
 
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final long MAX_POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** A polled condition. An exception counts as false, and is reported at the timeout. */
   public interface Condition {
@@ -34,6 +35,7 @@ public final class Await {
     int attempts = 0;
     do {
       attempts++;
+      long started = System.nanoTime();
       try {
         if (condition.holds()) {
           return;
@@ -42,7 +44,8 @@ public final class Await {
       } catch (Exception e) {
         last = e; // the process may be restarting
       }
-      LockSupport.parkNanos(POLL_NANOS);
+      // A condition that starts a process must leave CPU time to those that it waits for.
+      LockSupport.parkNanos(Math.clamp(System.nanoTime() - started, POLL_NANOS, MAX_POLL_NANOS));
       if (Thread.interrupted()) {
         throw new AssertionError("Interrupted while waiting: " + description, last);
       }
