@@ -154,9 +154,15 @@ final class BasicCases {
   void get() throws IOException {
     ensureLargeFile();
     for (int i = 0; i < settings.repeat(); i++) {
+      // Chunk servers cache a large file only on its second read, so each round needs a new one.
+      String name = "big-" + i;
+      try (AshlarFileSystem files = connect()) {
+        putOnce(files, name, settings.bytes(), new TransferMeter());
+      }
       dropCaches();
-      measureCommand("get by command, cold", "get", "/big", "-");
-      measureCommand("get by command, warm", "get", "/big", "-");
+      measureCommand("get by command, cold", "get", "/" + name, "-");
+      cluster.run("get", "/" + name, "-");
+      measureCommand("get by command, warm", "get", "/" + name, "-");
     }
     Path target = settings.dir().resolveSibling("ashlar-bench-got");
     measureCommand("get by command, to a file", "get", "/big", target.toString());
@@ -165,6 +171,9 @@ final class BasicCases {
     }
     Files.delete(target);
     getInProcess("get in process", settings.repeat());
+    for (int i = 0; i < settings.repeat(); i++) { // last, because deletions distort measurements
+      cluster.run("rm", "/big-" + i);
+    }
   }
 
   private void getInProcess(String name, int repeat) throws IOException {

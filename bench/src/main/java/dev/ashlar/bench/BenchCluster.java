@@ -74,6 +74,7 @@ final class BenchCluster implements AutoCloseable {
   }
 
   void up() throws IOException {
+    Leftovers.add(this);
     List<String> command = new ArrayList<>(List.of("up", "--dir", dir.toString()));
     command.addAll(settings);
     run(command.toArray(String[]::new));
@@ -243,9 +244,21 @@ final class BenchCluster implements AutoCloseable {
     deleteTree(dir);
   }
 
-  @Override
-  public void close() throws IOException {
+  Path mountPoint() {
+    return dir.resolve("mount").toAbsolutePath();
+  }
+
+  /** Only for {@link Leftovers}, which does it once. */
+  void remove() throws IOException {
+    if (Files.readString(Path.of("/proc/self/mounts")).contains(" " + mountPoint() + " ")) {
+      run("umount", "--force", mountPoint().toString());
+    }
     down();
     delete();
+  }
+
+  @Override
+  public void close() throws IOException {
+    Leftovers.remove(this);
   }
 }

@@ -37,23 +37,21 @@ public class ClusterState {
   public int port;
 
   private final List<AttachedVolume> volumes = new CopyOnWriteArrayList<>();
-  private Path directory;
+
   private BenchCluster cluster;
   private AshlarFileSystem files;
-
-  /** JMH skips the tear-down if a benchmark fails or is interrupted. */
-  private final Thread cleanup = new Thread(this::removeCluster);
 
   @Setup(Level.Trial)
   public void start() throws IOException {
     NettyDefaults.apply();
-    directory = Files.createTempDirectory("ashlar-bench");
+    Path directory = Files.createTempDirectory("ashlar-bench");
+    directory.toFile().deleteOnExit();
     String program = System.getProperty("ashlar.program", "bin/ashlar");
     cluster =
         BenchCluster.start(
             Settings.ofCluster(
                 program, directory.resolve("cluster"), masters, servers, policy, port));
-    Runtime.getRuntime().addShutdownHook(cleanup);
+
     files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
   }
 
@@ -72,17 +70,7 @@ public class ClusterState {
       volume.close();
     }
     files.close();
-    Runtime.getRuntime().removeShutdownHook(cleanup);
-    removeCluster();
-  }
-
-  private void removeCluster() {
-    try {
-      cluster.close();
-      BenchCluster.deleteTree(directory);
-    } catch (IOException e) {
-      System.err.println("Cannot remove the cluster in " + directory + ": " + e.getMessage());
-    }
+    cluster.close();
   }
 
   static ByteBuffer randomBytes(int count) {

@@ -72,7 +72,7 @@ public final class Main {
         --servers N      default 10; for volume 7; for mount 6; for scale and metrics 3
         --policy P       default rs-6-3; for volume and mount rs-4-2; for scale and metrics rs-2-1
         --port P         first port of the cluster, default 7920
-        --dir D          directory of the cluster, default a temporary directory
+        --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -156,10 +156,7 @@ public final class Main {
       if (fio && !Fio.isInstalled()) {
         throw new ParseException("This benchmark needs fio; install the package of that name");
       }
-      Path dir =
-          line.hasOption("dir")
-              ? Path.of(line.getOptionValue("dir"))
-              : Files.createTempDirectory("ashlar-bench").resolve("cluster");
+      Path dir = clusterDirectory(line);
       String program = System.getProperty("ashlar.program", "bin/ashlar");
       settings =
           new Settings(
@@ -197,6 +194,23 @@ public final class Main {
     }
   }
 
+  private static Path clusterDirectory(CommandLine line) throws IOException, ParseException {
+    if (!line.hasOption("dir")) {
+      Path temporary = Files.createTempDirectory("ashlar-bench");
+      temporary.toFile().deleteOnExit();
+      return temporary.resolve("cluster");
+    }
+    Path dir = Path.of(line.getOptionValue("dir"));
+    String[] entries = dir.toFile().list();
+    if (entries != null && entries.length > 0) {
+      throw new ParseException(
+          "--dir "
+              + dir
+              + " is not empty, and the benchmark would delete it: name a new directory");
+    }
+    return dir;
+  }
+
   private static int planner(CommandLine line) throws ParseException {
     try {
       PlannerCase.run(
@@ -228,6 +242,7 @@ public final class Main {
     }
     Path source = Files.createTempFile("ashlar-bench", ".source");
     Files.delete(source);
+    source.toFile().deleteOnExit();
     if (!cases.equals(List.of(VOLUME_JOBS))) {
       BasicCases.makeSource(source, settings.bytes());
     }
@@ -253,8 +268,9 @@ public final class Main {
           case VOLUME_FSYNC -> new VolumeCase(settings, cluster, out).runFsync(source);
           case VOLUME_JOBS -> new VolumeCase(settings, cluster, out).run();
           case VOLUME -> {
+            VolumeSpaceCase space = new VolumeSpaceCase(settings, cluster, out);
             new VolumeCase(settings, cluster, out).runBesidePutAndGet(source);
-            new VolumeSpaceCase(settings, cluster, out).run();
+            space.run();
           }
           default -> throw new IllegalStateException(c);
         }

@@ -30,7 +30,7 @@ final class MountCase {
     this.settings = settings;
     this.cluster = cluster;
     this.out = out;
-    root = settings.dir().resolve("mount").toAbsolutePath();
+    root = cluster.mountPoint();
   }
 
   void run(Path source) throws IOException {

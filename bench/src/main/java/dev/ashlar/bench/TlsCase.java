@@ -18,6 +18,7 @@ final class TlsCase {
   static void run(Settings settings, Consumer<Result> out) throws IOException {
     Path source = Files.createTempFile("ashlar-bench", ".source");
     Files.delete(source);
+    source.toFile().deleteOnExit();
     try {
       BasicCases.makeSource(source, settings.bytes());
       List<Result> plain = measure(settings, false, source, out);

@@ -15,20 +15,25 @@ final class VolumeSpaceCase {
   private static final int OVERWRITES = 3;
   private static final Duration DELETION_WAIT = Duration.ofSeconds(10);
 
+  private static final int SETTLE_SECONDS = 60;
+
   private final Settings settings;
   private final BenchCluster cluster;
   private final Consumer<Result> out;
+  private final long initialBytes;
 
-  VolumeSpaceCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
+  VolumeSpaceCase(Settings settings, BenchCluster cluster, Consumer<Result> out)
+      throws IOException {
     this.settings = settings;
     this.cluster = cluster;
     this.out = out;
+    initialBytes = diskBytes();
   }
 
   void run() throws IOException {
     try {
       try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
-        long otherBytes = diskBytes();
+        long otherBytes = awaitEarlierDeletions();
         cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
         out.accept(gateway.fio("volume fill", VOLUME, "--rw=write --bs=1m --iodepth=16"));
         overwrite(gateway, otherBytes);
@@ -43,6 +48,16 @@ final class VolumeSpaceCase {
       Thread.currentThread().interrupt();
       throw new IOException("Interrupted", e);
     }
+  }
+
+  /** Waits until what was written since the constructor is gone, and returns the bytes in use. */
+  private long awaitEarlierDeletions() throws IOException, InterruptedException {
+    long used = diskBytes();
+    for (int i = 0; i < SETTLE_SECONDS && used > initialBytes + settings.bytes() / 20; i++) {
+      TimeUnit.SECONDS.sleep(1);
+      used = diskBytes();
+    }
+    return used;
   }
 
   /** Each pass writes every block once, in a new random order, while the cleaner runs. */

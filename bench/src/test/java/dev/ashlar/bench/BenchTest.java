@@ -1,10 +1,12 @@
 package dev.ashlar.bench;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.launcher.Main;
+import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import java.io.ByteArrayOutputStream;
@@ -15,6 +17,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +29,36 @@ final class BenchTest {
   @Test
   void someCasesRun(@TempDir Path dir) throws Exception {
     measure(dir, "put", "meta");
+  }
+
+  @Test
+  void aDirectoryWithFilesIsLeftAlone(@TempDir Path dir) throws Exception {
+    Path kept = Files.writeString(dir.resolve("kept"), "text");
+    assertEquals(2, dev.ashlar.bench.Main.measure("meta", "--dir", dir.toString()));
+    assertTrue(Files.exists(kept));
+  }
+
+  @Test
+  @Tag("extended")
+  void anInterruptedRunLeavesNoCluster(@TempDir Path dir) throws Exception {
+    List<String> command =
+        JavaProcess.command("dev.ashlar.bench.Main", "-Dashlar.program=" + program(dir));
+    Path cluster = dir.resolve("cluster");
+    command.addAll(List.of("meta", "--files=1000000", "--size=1", "--masters=1", "--servers=2"));
+    command.addAll(List.of("--policy=mirror-2", "--port=" + Ports.free(), "--dir=" + cluster));
+    Process bench =
+        new ProcessBuilder(command).redirectError(dir.resolve("errors").toFile()).start();
+    try {
+      assertTrue(bench.inputReader().readLine().startsWith("memory"));
+      var servers = Processes.running(cluster).values();
+      assertEquals(3, servers.size());
+      bench.destroy();
+      assertTrue(bench.waitFor(2, TimeUnit.MINUTES));
+      assertFalse(Files.exists(cluster), Files.readString(dir.resolve("errors")));
+      assertTrue(servers.stream().noneMatch(ProcessHandle::isAlive));
+    } finally {
+      bench.destroy();
+    }
   }
 
   @Test
@@ -41,6 +76,8 @@ final class BenchTest {
     for (String field : List.of("put-MB/s", "of-put", "get-MB/s", "of-get", "at-once", "writes")) {
       assertTrue(text.contains('"' + field + "\":"), field);
     }
+    Matcher space = Pattern.compile("\"at-once\": ?([-0-9.]+)").matcher(text);
+    assertTrue(space.find() && Double.parseDouble(space.group(1)) >= 1, text);
   }
 
   @Test
