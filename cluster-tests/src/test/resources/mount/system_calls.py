@@ -41,7 +41,11 @@ class Posix(Case):
         self.assertEqual(("2", "1"), (self.there.read_text(), other.read_text()))
 
     def test_names(self):
-        self.fails(errno.EILSEQ, os.mkdir, bytes(self.a) + b"/\xff")
+        for name in b"\xff", b"r\xe9sum\xe9", b"\xce" * 255:
+            os.symlink(name + b"/x", os.path.join(bytes(self.a), name))
+            self.assertEqual([name], os.listdir(bytes(self.b)))
+            self.assertEqual(name + b"/x", os.readlink(os.path.join(bytes(self.b), name)))
+            os.unlink(os.path.join(bytes(self.a), name))
         self.fails(errno.ENAMETOOLONG, os.mkdir, self.a / ("x" * 256))
         self.here.touch()
         names = [f"{i:03}" + "é" * 126 for i in range(150)]

@@ -35,4 +35,9 @@ public interface CliCommand {
    * @throws InterruptedException if the thread was interrupted
    */
   int run(Invocation in) throws UsageException, IOException, InterruptedException;
+
+  /** Whether the operands are file names, which need not be UTF-8. */
+  default boolean takesFileNames() {
+    return false;
+  }
 }

@@ -1,7 +1,8 @@
 package dev.ashlar.cli;
 
-import dev.ashlar.cli.posix.Utf8;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
@@ -184,12 +185,16 @@ public final class Program {
         HelpPage.print(command, terminal.out());
         return ExitCode.GOOD;
       }
-      for (String argument : arguments) {
-        if (!Utf8.isValidArgument(argument)) {
+      CommandLine line = parse(command, LocalPaths.arguments(arguments));
+      List<String> mustBeText =
+          new ArrayList<>(command.takesFileNames() ? List.of() : line.getArgList());
+      Arrays.stream(line.getOptions()).forEach(option -> mustBeText.addAll(option.getValuesList()));
+      for (String argument : mustBeText) {
+        if (FileNames.hasEscapes(argument)) {
           throw new UsageException("The argument " + argument + " is not UTF-8");
         }
       }
-      return command.run(new Invocation(parse(command, arguments), terminal));
+      return command.run(new Invocation(line, terminal));
     } catch (UsageException e) {
       return usage(label, e.getMessage(), hint);
     } catch (IOException | RuntimeException | OutOfMemoryError e) {

@@ -99,7 +99,9 @@ public record Terminal(
     for (int i = 0; i < text.length(); ) {
       int c = text.codePointAt(i);
       i += Character.charCount(c);
-      if (needsEscape(c)) {
+      if (c == 0 && i < text.length() && text.charAt(i) >> 7 == 1) { // a byte that is not UTF-8
+        escaped.append("\\x").append(HexFormat.of().toHexDigits((byte) text.charAt(i++)));
+      } else if (needsEscape(c)) {
         escaped.append("\\u").append(HexFormat.of().toHexDigits((char) c));
       } else {
         escaped.appendCodePoint(c);

@@ -22,6 +22,11 @@ public final class CatCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "write files to standard output";
   }

@@ -24,6 +24,11 @@ public final class CpCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "clone files within the cluster, without copying data";
   }

@@ -28,6 +28,11 @@ public final class DuCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "show the total size of directory trees";
   }

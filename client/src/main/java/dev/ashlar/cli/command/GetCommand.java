@@ -22,6 +22,11 @@ public final class GetCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "copy files out of the cluster";
   }

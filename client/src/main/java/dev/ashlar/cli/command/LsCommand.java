@@ -33,6 +33,11 @@ public final class LsCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "list directories, sorted by name";
   }

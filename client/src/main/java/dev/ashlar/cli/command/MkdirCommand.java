@@ -25,6 +25,11 @@ public final class MkdirCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "create directories";
   }

@@ -24,6 +24,11 @@ public final class MvCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "rename files and directories, or move them into a directory";
   }

@@ -31,6 +31,11 @@ public final class PutCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "copy local files into the cluster";
   }

@@ -33,6 +33,11 @@ public final class RmCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "remove files or directory trees";
   }

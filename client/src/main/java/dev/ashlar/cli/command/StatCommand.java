@@ -29,6 +29,11 @@ public final class StatCommand implements CliCommand {
   }
 
   @Override
+  public boolean takesFileNames() {
+    return true;
+  }
+
+  @Override
   public String summary() {
     return "show attributes, policy, chunks and block locations";
   }

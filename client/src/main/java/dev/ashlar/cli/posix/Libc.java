@@ -5,12 +5,14 @@ import static java.lang.foreign.ValueLayout.JAVA_CHAR;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
+import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
@@ -52,7 +54,7 @@ public final class Libc {
         call((arena, state) ->
             (int)
                 symlink.invokeExact(
-                    state, arena.allocateFrom(target), arena.allocateFrom(link.toString()))));
+                    state, bytes(arena, target), bytes(arena, LocalPaths.text(link)))));
   }
 
   /** Sets a modification time, including one before 1970. Does not follow a symbolic link. */
@@ -67,7 +69,7 @@ public final class Libc {
                 utimensat.invokeExact(
                     state,
                     AT_FDCWD,
-                    arena.allocateFrom(file.toString()),
+                    bytes(arena, LocalPaths.text(file)),
                     arena.allocateFrom(JAVA_LONG, accessAndModify),
                     AT_SYMLINK_NOFOLLOW)));
   }
@@ -98,7 +100,7 @@ public final class Libc {
         call((arena, state) ->
             (int)
                 open.invokeExact(
-                    state, arena.allocateFrom(file.toString()), O_NONBLOCK | O_CLOEXEC));
+                    state, bytes(arena, LocalPaths.text(file)), O_NONBLOCK | O_CLOEXEC));
   }
 
   /** Returns the new offset, or -errno. */
@@ -112,6 +114,10 @@ public final class Libc {
   static void close(int fd) {
     MethodHandle close = link("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
     var _ = call((_, state) -> (int) close.invokeExact(state, fd));
+  }
+
+  private static MemorySegment bytes(Arena arena, String path) {
+    return arena.allocateFrom(ValueLayout.JAVA_BYTE, FileNames.toBytes(path + "\0"));
   }
 
   private static MethodHandle link(String name, FunctionDescriptor type, Linker.Option... options) {

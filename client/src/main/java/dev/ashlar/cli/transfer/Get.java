@@ -3,12 +3,14 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -210,10 +212,10 @@ public final class Get implements AutoCloseable {
         || name.equals(".")
         || name.equals("..")
         || name.indexOf('/') >= 0
-        || name.indexOf('\0') >= 0) {
+        || !FileNames.isByteString(name)) {
       throw new FailedException("'" + name + "' is not a valid local file name");
     }
-    return PathTooLongException.check(directory.resolve(name));
+    return PathTooLongException.check(directory.resolve(LocalPaths.of(name)));
   }
 
   private void link(Attr attr, Path target) throws IOException {
@@ -223,7 +225,7 @@ public final class Get implements AutoCloseable {
     Path fresh = temporary.beside(target);
     try {
       String text = files.readlink(attr.inode());
-      if (Path.of(text).toString().equals(text)) {
+      if (!FileNames.hasEscapes(text) && Path.of(text).toString().equals(text)) {
         Files.createSymbolicLink(fresh, Path.of(text));
       } else {
         Libc.symlink(text, fresh); // Path drops trailing and repeated slashes

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.posix.LocalPaths;
 import java.io.IOException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -28,7 +29,7 @@ public record LocalDestination(Path path, boolean directory, boolean mustBeDirec
    * @throws IOException if neither the path nor its parent directory exists
    */
   public static LocalDestination of(String local) throws IOException {
-    Path path = Path.of(local);
+    Path path = LocalPaths.of(local);
     boolean slash = local.endsWith("/");
     if (Files.isDirectory(path)) {
       return new LocalDestination(path, true, slash);
@@ -45,7 +46,7 @@ public record LocalDestination(Path path, boolean directory, boolean mustBeDirec
 
   /** Returns the target for a source with this name. */
   Path forSource(String name) {
-    return directory ? path.resolve(name) : path;
+    return directory ? path.resolve(LocalPaths.of(name)) : path;
   }
 
   /**

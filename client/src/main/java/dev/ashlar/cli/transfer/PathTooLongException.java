@@ -1,7 +1,7 @@
 package dev.ashlar.cli.transfer;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import dev.ashlar.cli.posix.LocalPaths;
+import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -21,7 +21,7 @@ final class PathTooLongException extends IOException {
 
   /** Returns the path if it is within the limit. */
   static Path check(Path path) throws PathTooLongException {
-    if (path.toString().getBytes(UTF_8).length > MAX_BYTES) {
+    if (FileNames.toBytes(LocalPaths.text(path)).length > MAX_BYTES) {
       throw new PathTooLongException(path.toString());
     }
     return path;

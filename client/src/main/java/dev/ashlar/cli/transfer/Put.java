@@ -2,7 +2,7 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
-import dev.ashlar.cli.posix.Utf8;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
@@ -86,7 +86,7 @@ public final class Put {
    */
   public void copy(List<String> sources, Destination to, boolean recursive) throws IOException {
     List<String> names =
-        sources.stream().map(s -> Objects.toString(Path.of(s).getFileName(), "")).toList();
+        sources.stream().map(s -> Objects.toString(LocalPaths.of(s).getFileName(), "")).toList();
     tree = new RemoteTree(files, tasks, new Targets(names));
     for (String source : sources) {
       tasks.guard(source, () -> copyOne(source, to, recursive));
@@ -98,7 +98,7 @@ public final class Put {
   }
 
   private void copyOne(String typed, Destination to, boolean recursive) throws IOException {
-    Path source = Path.of(typed);
+    Path source = LocalPaths.of(typed);
     boolean slash = typed.endsWith("/");
     BasicFileAttributes a =
         recursive && !slash
@@ -292,28 +292,16 @@ public final class Put {
   }
 
   private void link(Path source, BasicFileAttributes a, Place place) throws IOException {
-    String target = text(Files.readSymbolicLink(source), "The link target");
+    String target = LocalPaths.text(Files.readSymbolicLink(source));
     tree.symlink(place, target, LocalAttributes.modifiedNs(source, a.lastModifiedTime(), progress));
   }
 
-  /**
-   * Returns the name that a source gets in the target directory.
-   *
-   * @throws IOException if the name is not valid UTF-8
-   */
+  /** Returns the name that a source gets in the target directory. */
   private static String name(Path source) throws IOException {
     @Nullable Path last = source.toAbsolutePath().normalize().getFileName();
     if (last == null) {
       throw new FailedException(source + " has no file name: specify the full target path");
     }
-    return text(last, "The name");
-  }
-
-  private static String text(Path path, String description) throws IOException {
-    if (!Utf8.isValid(path)) {
-      throw new FailedException(
-          description + " is not UTF-8, so the entry was skipped; convert it first");
-    }
-    return path.toString();
+    return LocalPaths.text(last);
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Place;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -42,7 +43,7 @@ public final class Targets {
 
   /** As {@link #take(Place)}, for a local name. */
   void take(Path path) throws FailedException {
-    take(path.toString(), path.toString());
+    take(LocalPaths.text(path), path.toString());
   }
 
   private void take(String key, String path) throws FailedException {

@@ -2,6 +2,7 @@ package dev.ashlar.client.nio;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.InvalidPathException;
@@ -24,7 +25,7 @@ final class ClusterPath implements Path {
   private final String text;
 
   ClusterPath(ClusterFileSystem fs, String input) {
-    if (input.indexOf('\0') >= 0 || !UTF_8.newEncoder().canEncode(input)) {
+    if (!FileNames.isByteString(input) || !UTF_8.newEncoder().canEncode(input)) {
       throw new InvalidPathException(input, "A path must be valid Unicode text without NUL");
     }
     this.fs = fs;
@@ -159,7 +160,7 @@ final class ClusterPath implements Path {
   @Override
   public URI toUri() {
     StringBuilder uri = new StringBuilder(fs.toString());
-    for (byte b : toAbsolutePath().text.getBytes(UTF_8)) {
+    for (byte b : FileNames.toBytes(toAbsolutePath().text)) {
       if (b > 0 && (Character.isLetterOrDigit(b) || "/-._~".indexOf(b) >= 0)) {
         uri.append((char) b);
       } else {
@@ -194,7 +195,8 @@ final class ClusterPath implements Path {
 
   @Override
   public int compareTo(Path other) {
-    return Arrays.compareUnsigned(text.getBytes(UTF_8), ((ClusterPath) other).text.getBytes(UTF_8));
+    return Arrays.compareUnsigned(
+        FileNames.toBytes(text), FileNames.toBytes(((ClusterPath) other).text));
   }
 
   @Override

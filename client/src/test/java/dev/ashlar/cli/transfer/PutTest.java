@@ -8,13 +8,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.TestTerminal;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.FakeRemote;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -209,18 +212,23 @@ class PutTest {
   }
 
   @Test
-  void aLinkWhoseTargetIsNotTextIsRefused() throws IOException, InterruptedException {
+  void namesAndLinkTargetsNeedNotBeUtf8() throws IOException, InterruptedException {
     Path tree = Files.createDirectory(dir.resolve("tree"));
-    Process ln =
-        new ProcessBuilder("sh", "-c", "ln -s \"$(printf 'caf\\351')\" link")
+    String script =
+        "n=$(printf 'caf\\351 +'); mkdir \"$n\"; printf text >\"$n/$n\"; ln -s \"$n\" link";
+    assertEquals(
+        0,
+        new ProcessBuilder("sh", "-c", script)
             .directory(tree.toFile())
             .inheritIO()
-            .start();
-    assertEquals(0, ln.waitFor());
+            .start()
+            .waitFor());
     put(true, "/", tree);
-    assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("not UTF-8"), complaints::toString);
-    assertThrows(AshlarException.class, () -> remote.resolve("/tree/link", false));
+    String name = FileNames.fromBytes("caf\u00e9 +".getBytes(StandardCharsets.ISO_8859_1));
+    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals("text", remote.text("/tree/" + name + "/" + name));
+    assertEquals(name, remote.readlink(remote.resolve("/tree/link", false).attr().inode()));
+    assertEquals("text", Files.readString(tree.resolve(LocalPaths.of(name + "/" + name))));
   }
 
   @Test

@@ -51,7 +51,7 @@ final class ClusterCommands {
   }
 
   void registerServer(LogCommand.RegisterServer m) {
-    Inodes.validName(m.server());
+    Inodes.validName(c, m.server());
     c.put(
         Table.SERVERS.key(m.server()),
         new ServerRow(m.server(), m.address(), m.domain(), m.startedMs()));

@@ -14,7 +14,7 @@ final class LifecycleCommands {
 
   static void setModes(Changes changes, LogCommand.SetModes command) {
     changes.requireLevel(FeatureLevel.EXTENTS, "Managing servers and disks");
-    command.servers().forEach(row -> Inodes.validName(row.server()));
+    command.servers().forEach(row -> Inodes.validName(changes, row.server()));
     command.servers().forEach(row -> store(changes, row));
     for (DiskModeRow row : command.disks()) {
       if (row.mode() == DiskMode.ACTIVE && row.initialBlocks() == 0) {
@@ -26,7 +26,7 @@ final class LifecycleCommands {
   }
 
   static void endMaintenance(Changes changes, LogCommand.EndMaintenance command) {
-    Inodes.validName(command.server());
+    Inodes.validName(changes, command.server());
     ServerModeRow row = changes.get(ServerModeRow.class, Table.SERVER_MODES.key(command.server()));
     if (row != null && row.maintenanceUntilMs() == command.untilMs()) {
       store(changes, row.withMaintenanceUntil(0));

@@ -16,6 +16,7 @@ import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -52,7 +53,7 @@ public final class NamespaceQueries {
                 ? directory.attr()
                 : Inodes.existing(t, directory.parent()).attr();
         default -> {
-          Inodes.validName(name);
+          Inodes.validName(t, name);
           yield Inodes.existing(t, Inodes.entry(t, parent, name).inode()).attr();
         }
       };
@@ -68,7 +69,7 @@ public final class NamespaceQueries {
       Inodes.directory(t, inode);
       QueryLimits.require(limit, QueryLimits.MAX_ENTRIES);
       if (!after.isEmpty()) {
-        Inodes.validName(after);
+        Inodes.validName(t, after);
       }
       byte[] prefix = Table.ENTRIES.key(inode);
       byte[] from = after.isEmpty() ? prefix : Keys.next(Table.ENTRIES.key(inode, after));
@@ -102,7 +103,7 @@ public final class NamespaceQueries {
       byte[] value =
           name.equals(Attributes.POLICY)
               ? row.attr().policy().isEmpty() ? null : row.attr().policy().getBytes(UTF_8)
-              : name.isEmpty() || name.getBytes(UTF_8).length > Keys.MAX_NAME_BYTES
+              : name.isEmpty() || FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES
                   ? null
                   : t.bytes(Inodes.xattrKey(inode, name));
       if (value == null) {

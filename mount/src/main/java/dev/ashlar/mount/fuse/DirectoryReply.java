@@ -1,7 +1,7 @@
 package dev.ashlar.mount.fuse;
 
+import dev.ashlar.protocol.FileNames;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +27,7 @@ public final class DirectoryReply {
 
   /** Returns false if the entry does not fit. Only the type bits of the mode count. */
   public boolean add(String name, long ino, int mode, @Nullable NodeInfo info) {
-    byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
+    byte[] bytes = FileNames.toBytes(name);
     int padded = Math.ceilDiv(bytes.length, Long.BYTES) * Long.BYTES;
     if (entryBytes + DIRENT_BYTES + padded > out.remaining()) {
       return false;

@@ -4,10 +4,11 @@ import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.mount.linux.FileStat;
+import dev.ashlar.protocol.FileNames;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -80,7 +81,7 @@ final class Dispatcher {
       case MKNOD -> encoder.entry(out, names.mknod(in.newNode(16, in.intAt(0)), in.intAt(4)));
       case SYMLINK -> encoder.entry(out, names.symlink(in.newNode(0, 0777), in.text(in.after(0))));
       case LINK -> encoder.entry(out, names.link(in.longAt(0), node, in.name(8)));
-      case READLINK -> out.put(names.readlink(node).getBytes(StandardCharsets.UTF_8));
+      case READLINK -> out.put(FileNames.toBytes(names.readlink(node)));
       case UNLINK -> names.unlink(node, in.name(0));
       case RMDIR -> names.rmdir(node, in.name(0));
       case RENAME -> names.rename(node, in.name(8), in.longAt(0), in.name(in.after(8)), 0);
@@ -240,9 +241,12 @@ final class Dispatcher {
   }
 
   private void listxattr(FuseRequest in, ByteBuffer out) throws IOException {
-    StringBuilder list = new StringBuilder();
-    supported(fs.xattrs()).list(in.node()).forEach(name -> list.append(name).append('\0'));
-    encoder.xattr(out, list.toString().getBytes(StandardCharsets.UTF_8), in.intAt(0));
+    ByteArrayOutputStream list = new ByteArrayOutputStream();
+    for (String name : supported(fs.xattrs()).list(in.node())) {
+      list.writeBytes(FileNames.toBytes(name));
+      list.write(0);
+    }
+    encoder.xattr(out, list.toByteArray(), in.intAt(0));
   }
 
   private void lock(FuseRequest in, ByteBuffer out) throws IOException {

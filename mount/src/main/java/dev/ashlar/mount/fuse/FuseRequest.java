@@ -5,10 +5,9 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.protocol.FileNames;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 
 /** One raw FUSE request. Offsets count from the end of its fuse_in_header. */
 record FuseRequest(MemorySegment bytes) {
@@ -68,16 +67,8 @@ record FuseRequest(MemorySegment bytes) {
     return text(at);
   }
 
-  /** Refuses invalid UTF-8: replacing it would merge distinct names. */
   String text(long at) {
-    try {
-      return StandardCharsets.UTF_8
-          .newDecoder()
-          .decode(slice(at, after(at) - at - 1).asByteBuffer())
-          .toString();
-    } catch (CharacterCodingException e) {
-      throw new Errno(Errno.EILSEQ, "name");
-    }
+    return FileNames.fromBytes(slice(at, after(at) - at - 1).toArray(JAVA_BYTE));
   }
 
   /** An upper bound for the body of the reply. */

@@ -25,7 +25,7 @@ public final class Errno extends RuntimeException {
   public static final int ENOSYS = 38;
   public static final int ENOTEMPTY = 39;
   public static final int ENODATA = 61;
-  public static final int EILSEQ = 84;
+
   public static final int EOPNOTSUPP = 95;
   public static final int ENOTCONN = 107;
   public static final int ESTALE = 116;

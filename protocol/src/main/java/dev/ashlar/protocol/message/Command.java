@@ -4,8 +4,8 @@ import java.util.List;
 
 /**
  * A metadata change requested by a client, applied exactly once through one Raft entry. The client
- * leaves fields marked "leader fills" empty. Names are 1 to 255 bytes of UTF-8 without '/' and NUL,
- * and not "." or "..".
+ * leaves fields marked "leader fills" empty. Names follow the rules of {@link
+ * dev.ashlar.protocol.FileNames}.
  */
 public sealed interface Command {
   /** Commands that are declared in other files. */

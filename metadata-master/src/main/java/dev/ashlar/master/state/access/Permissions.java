@@ -178,7 +178,7 @@ public final class Permissions {
 
   /** Refuses a hidden name whether it exists or not. */
   Location requireLookup(InodeRow directory, String name) {
-    Inodes.validName(name);
+    Inodes.validName(t, name);
     Location entry = locate(directory, name);
     if (!isVisible(entry)) {
       throw denied(

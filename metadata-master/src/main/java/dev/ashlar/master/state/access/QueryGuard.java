@@ -120,7 +120,7 @@ public final class QueryGuard {
     long inode = directory.attr().inode();
     TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
     for (String prefix : prefixes) {
-      Inodes.validName(prefix);
+      Inodes.validName(t, prefix);
       keys.addAll(t.keys(Table.ENTRIES.key(inode, prefix), Integer.MAX_VALUE));
     }
     List<MasterReply.Entry> entries = new ArrayList<>();

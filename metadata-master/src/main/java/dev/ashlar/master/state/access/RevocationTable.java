@@ -26,7 +26,7 @@ public final class RevocationTable {
   }
 
   public static SecurityReply.Revocations revoke(Changes c, String name, long issuedUntilMs) {
-    Inodes.validName(name);
+    Inodes.validName(c, name);
     Head head = head(c);
     byte[] key = Table.REVOCATIONS.key(name);
     SecurityReply.Revocation old = c.get(SecurityReply.Revocation.class, key);

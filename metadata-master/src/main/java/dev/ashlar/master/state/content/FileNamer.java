@@ -64,9 +64,9 @@ public final class FileNamer {
    */
   public InodeRow check(Name name) {
     Parents parents = resolve(name);
-    parents.missing.forEach(Inodes::validName);
-    Inodes.validName(name.name());
-    name.xattrs().forEach(xattr -> Attributes.requireInitial(xattr.name(), xattr.value()));
+    parents.missing.forEach(directory -> Inodes.validName(c, directory));
+    Inodes.validName(c, name.name());
+    name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
     long directory = parents.existing.attr().inode();
     EntryRow taken = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
     if (taken != null) {
@@ -84,7 +84,7 @@ public final class FileNamer {
     List<String> path = name.directories();
     int found = 0;
     for (; found < path.size(); found++) {
-      Inodes.validName(path.get(found));
+      Inodes.validName(c, path.get(found));
       EntryRow entry = c.entry(directory.attr().inode(), path.get(found));
       if (entry == null) {
         break;

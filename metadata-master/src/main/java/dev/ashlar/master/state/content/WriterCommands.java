@@ -48,7 +48,7 @@ public final class WriterCommands {
 
   public MasterReply create(long client, Command.Create m) {
     Inodes.directory(c, m.parent());
-    Inodes.validName(m.name());
+    Inodes.validName(c, m.name());
     EntryRow existing = c.entry(m.parent(), m.name());
     if (existing == null) {
       Command.Mknod file =
@@ -63,7 +63,7 @@ public final class WriterCommands {
 
   public AttrReply mknod(Command.Mknod m) {
     Inodes.directory(c, m.parent());
-    Inodes.validName(m.name());
+    Inodes.validName(c, m.name());
     if (c.entry(m.parent(), m.name()) != null) {
       throw exists(m.parent(), m.name());
     }

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -63,7 +64,7 @@ public final class Attributes {
 
   public MasterReply setXattr(Command.SetXattr x) {
     InodeRow row = Inodes.existing(c, x.inode());
-    validName(x.name());
+    validName(c, x.name());
     requireValueSize(x.value());
     boolean policy = x.name().equals(POLICY);
     boolean present =
@@ -91,7 +92,7 @@ public final class Attributes {
 
   public MasterReply removeXattr(Command.RemoveXattr x) {
     InodeRow row = Inodes.existing(c, x.inode());
-    validName(x.name());
+    validName(c, x.name());
     if (x.name().equals(POLICY)) {
       policyHolder(row);
       if (row.attr().policy().isEmpty()) {
@@ -110,8 +111,8 @@ public final class Attributes {
   }
 
   /** Refuses an extended attribute that a new file cannot have. */
-  public static void requireInitial(String name, byte[] value) {
-    validName(name);
+  public static void requireInitial(Tables t, String name, byte[] value) {
+    validName(t, name);
     requireValueSize(value);
     if (name.equals(POLICY)) {
       throw new Refusal(
@@ -147,9 +148,9 @@ public final class Attributes {
     c.putAttr(row, Inodes.links(row.attr(), row.attr().links(), c.nowNs()));
   }
 
-  private static void validName(String name) {
-    int bytes = name.getBytes(UTF_8).length;
-    if (bytes == 0 || name.indexOf('\0') >= 0) {
+  private static void validName(Tables t, String name) {
+    int bytes = FileNames.toBytes(name).length;
+    if (bytes == 0 || !Inodes.isStorable(t, name)) {
       throw new Refusal(
           ErrorCode.INVALID, "The name of an extended attribute must not be empty nor contain NUL");
     }

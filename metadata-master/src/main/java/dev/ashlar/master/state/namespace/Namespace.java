@@ -1,13 +1,12 @@
 package dev.ashlar.master.state.namespace;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
@@ -56,8 +55,8 @@ public final class Namespace {
 
   public MasterReply symlink(Command.Symlink s) {
     InodeRow parent = requireFreeName(s.parent(), s.name());
-    int bytes = s.target().getBytes(UTF_8).length;
-    if (bytes == 0 || s.target().indexOf('\0') >= 0) {
+    int bytes = FileNames.toBytes(s.target()).length;
+    if (bytes == 0 || !Inodes.isStorable(c, s.target())) {
       throw new Refusal(
           ErrorCode.INVALID, "The target of a symbolic link must not be empty nor contain NUL");
     }
@@ -134,7 +133,7 @@ public final class Namespace {
     }
     EntryRow source = requireEntry(r.parent(), r.name());
     Inodes.directory(c, r.newParent());
-    Inodes.validName(r.newName());
+    Inodes.validName(c, r.newName());
     if (source.type() == FileType.DIRECTORY) {
       requireNotBelow(r.newParent(), source.inode());
     }
@@ -203,13 +202,13 @@ public final class Namespace {
 
   private EntryRow requireEntry(long parent, String name) {
     Inodes.directory(c, parent);
-    Inodes.validName(name);
+    Inodes.validName(c, name);
     return Inodes.entry(c, parent, name);
   }
 
   private InodeRow requireFreeName(long parent, String name) {
     InodeRow row = Inodes.directory(c, parent);
-    Inodes.validName(name);
+    Inodes.validName(c, name);
     if (c.entry(parent, name) != null) {
       throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
     }

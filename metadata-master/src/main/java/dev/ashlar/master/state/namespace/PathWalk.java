@@ -101,7 +101,7 @@ public final class PathWalk {
   }
 
   private void down(String part) {
-    Inodes.validName(part);
+    Inodes.validName(t, part);
     beforeLookup.accept(current, part);
     EntryRow entry = t.entry(current.attr().inode(), part);
     if (entry == null) {

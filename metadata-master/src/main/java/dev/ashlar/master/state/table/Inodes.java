@@ -90,12 +90,24 @@ public final class Inodes {
     return entry;
   }
 
-  public static void validName(String name) {
+  /** Refuses a name that a directory entry cannot have. */
+  public static void validName(Tables t, String name) {
     try {
       FileNames.check(name);
     } catch (AshlarException e) {
       throw new Refusal(e.code(), String.valueOf(e.getMessage()));
     }
+    if (!isStorable(t, name)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          FeatureLevel.tooLow(t.level(), FeatureLevel.STEPWISE, "A name that is not UTF-8"));
+    }
+  }
+
+  /** Whether the text has no NUL, except for the escapes that the feature level allows. */
+  public static boolean isStorable(Tables t, String text) {
+    return !FileNames.hasEscapes(text)
+        || (t.level() >= FeatureLevel.STEPWISE && FileNames.isByteString(text));
   }
 
   public static Policy policy(String text) {

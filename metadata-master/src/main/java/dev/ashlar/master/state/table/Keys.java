@@ -1,14 +1,13 @@
 package dev.ashlar.master.state.table;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import dev.ashlar.protocol.FileNames;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
  * Builds and parses the keys of the store. A key has a u16 shard (always 0), a u8 table number and
  * then its fields. Fields are big endian, so byte order equals field order; only client, disk and
- * cluster ids can be negative, and their order does not matter. A name comes last, in UTF-8.
+ * cluster ids can be negative, and their order does not matter. A name comes last, as its bytes.
  */
 public final class Keys {
   public static final int MAX_NAME_BYTES = 255;
@@ -146,17 +145,17 @@ public final class Keys {
     }
 
     public byte[] key(long a, String name) {
-      byte[] n = name.getBytes(UTF_8);
+      byte[] n = FileNames.toBytes(name);
       return start(8 + n.length).putLong(a).put(n).array();
     }
 
     public byte[] key(long a, long b, String name) {
-      byte[] n = name.getBytes(UTF_8);
+      byte[] n = FileNames.toBytes(name);
       return start(16 + n.length).putLong(a).putLong(b).put(n).array();
     }
 
     public byte[] key(String name) {
-      byte[] n = name.getBytes(UTF_8);
+      byte[] n = FileNames.toBytes(name);
       return start(n.length).put(n).array();
     }
 
@@ -176,8 +175,7 @@ public final class Keys {
 
   /** The name that follows {@code fields} 8-byte fields. */
   public static String name(byte[] key, int fields) {
-    int from = FIELDS + 8 * fields;
-    return new String(key, from, key.length - from, UTF_8);
+    return FileNames.fromBytes(Arrays.copyOfRange(key, FIELDS + 8 * fields, key.length));
   }
 
   /** The first key after all that start with {@code prefix}. */
