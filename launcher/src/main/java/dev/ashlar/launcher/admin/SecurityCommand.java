@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
@@ -85,6 +86,8 @@ public final class SecurityCommand implements CliCommand {
                 .get())
         .addOption(ServerArguments.option("uid", "N", "client: act as this user"))
         .addOption(ServerArguments.option("gid", "N", "client: the user's group"))
+        .addOption(
+            ServerArguments.option("groups", "N,...", "client: the user's supplementary groups"))
         .addOption(ServerArguments.option("path", "PATH", "client: limit to this directory tree"))
         .addOption(
             ServerArguments.option(
@@ -155,7 +158,22 @@ public final class SecurityCommand implements CliCommand {
     if (in.has("uid") != in.has("gid")) {
       throw new UsageException("--uid and --gid must be given together");
     }
-    return in.has("uid") ? holder.withUser(id(in, "uid"), id(in, "gid")) : holder;
+    return (in.has("uid") ? holder.withUser(id(in, "uid"), id(in, "gid")) : holder)
+        .withGroups(groups(in));
+  }
+
+  private static List<Integer> groups(Invocation in) throws UsageException {
+    try {
+      return in.has("groups")
+          ? Arrays.stream(in.text("groups", "").split(",", -1))
+              .map(Integer::parseUnsignedInt)
+              .distinct()
+              .toList()
+          : List.of();
+    } catch (NumberFormatException e) {
+      throw new UsageException(
+          "--groups needs numeric group ids with commas between them, such as 27,100");
+    }
   }
 
   private static int id(Invocation in, String option) throws UsageException {

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
@@ -171,6 +172,7 @@ public final class JournalGate {
               m.source();
           case ExtentCommand.SetFilePolicy m -> m.inode();
           case Command.SetAttr m -> m.inode();
+          case Command.SetXattr m when m.name().equals(Attrs.CAPABILITY) -> m.inode();
           case Command.HardLink m -> m.inode();
           case PosixCommand.HoldFile m -> m.inode();
           case PosixCommand.SetLocks m -> m.key().inode();
@@ -200,7 +202,11 @@ public final class JournalGate {
   public CompletableFuture<Message> after(Command command, Message reply) {
     boolean mayDelete =
         switch (command) {
-          case Command.Unlink _, Command.Rename _, Command.CommitPack _ -> true;
+          case Command.Unlink _,
+              Command.Rename _,
+              PosixCommand.RenameWithWhiteout _,
+              Command.CommitPack _ ->
+              true;
           case CommitFiles m -> m.files().stream().anyMatch(file -> file.name() != null);
           case Command.Commit m -> m.link().replace();
           case ExtentCommand.CommitExtents m -> m.link().replace();

@@ -70,6 +70,12 @@ final class Authorizer {
           ErrorCode.PERMISSION,
           FeatureLevel.tooLow(level, FeatureLevel.JOURNAL, "A credential with limits"));
     }
+    if (!peer.groups().isEmpty() && level < FeatureLevel.STEPWISE) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          FeatureLevel.tooLow(
+              level, FeatureLevel.STEPWISE, "A credential with supplementary groups"));
+    }
   }
 
   /** The leases among {@code epochs} that this request may extend. */

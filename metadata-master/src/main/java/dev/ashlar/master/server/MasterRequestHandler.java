@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
@@ -50,6 +51,8 @@ final class MasterRequestHandler implements RpcHandler {
 
   /** The most chunks that are located and signed on a network thread. */
   private static final int MAX_INLINE_CHUNKS = 16;
+
+  private static final int MAX_INLINE_LINKS = 32;
 
   private final MasterConfig config;
   private final RequestPools pools;
@@ -168,10 +171,18 @@ final class MasterRequestHandler implements RpcHandler {
         afterReadBarrier(r, node, leader, () -> queries.answer(request, node, leader));
       }
       case ExtentRequest.Renew m -> renew(r, m, node, leader);
-      case CommittedRequest c ->
-          afterReadBarrier(r, node, leader, () -> permittedAnswer(r, c.query(), node, leader));
-      default -> afterReadBarrier(r, node, leader, () -> permittedAnswer(r, request, node, leader));
+      default ->
+          afterReadBarrier(
+              r, node, leader, () -> permittedAnswer(r, unwrap(request), node, leader));
     }
+  }
+
+  private static MasterRequest unwrap(MasterRequest request) {
+    return switch (request) {
+      case CommittedRequest c -> c.query();
+      case NodeRequest.Query wrapper when wrapper.query() != null -> unwrap(wrapper.query());
+      default -> request;
+    };
   }
 
   private Message permittedAnswer(
@@ -200,8 +211,8 @@ final class MasterRequestHandler implements RpcHandler {
 
   /** Answers a query after the read barrier. */
   private void afterReadBarrier(RpcRequest r, MasterNode node, Leader leader, Work work) {
-    Runnable answer =
-        () -> finishLater(r, () -> leader.journalGate().answer(r.message(), work::run), node);
+    FileQueries files = new FileQueries(node.metadata(), leader, Authorizer.restricted(r));
+    Runnable answer = () -> finishLater(r, () -> files.answer(r.message(), work::run), node);
     CompletableFuture<Void> barrier = node.replicator().readBarrier();
     if (barrier.isDone() && !barrier.isCompletedExceptionally() && isSmallQuery(r.message())) {
       answer.run(); // two thread handoffs would cost more than the query
@@ -253,6 +264,9 @@ final class MasterRequestHandler implements RpcHandler {
     return switch (request) {
       case MasterRequest.Lookup _, MasterRequest.GetAttr _ -> true;
       case CommittedRequest c -> isSmallQuery(c.query());
+      case NodeRequest.Query wrapper ->
+          wrapper.links().size() <= MAX_INLINE_LINKS
+              && (wrapper.query() == null || isSmallQuery(wrapper.query()));
       case MasterRequest.Resolve walk -> walk.path().length() <= MAX_INLINE_PATH;
       case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
       case ExtentRequest.GetExtents e ->

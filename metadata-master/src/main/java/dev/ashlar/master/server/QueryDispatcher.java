@@ -21,6 +21,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.StaleRequest;
@@ -135,6 +136,7 @@ record QueryDispatcher(IdentityService identities) {
     NamespaceQueries q = new NamespaceQueries(txn);
     FixedChunkQueries chunks = new FixedChunkQueries(txn);
     return switch (request) {
+      case NodeRequest.GetDeleted m -> new MasterReply.AttrReply(q.deletedAttr(m.inode()));
       case MasterRequest.GetXattr m -> new MasterReply.Bytes(q.xattr(m.inode(), m.name()));
       case MasterRequest.ListXattrs m -> new MasterReply.Names(q.xattrs(m.inode()));
       case MasterRequest.ListPacks m -> chunks.packs(m.after(), m.limit());

@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.util.List;
@@ -44,7 +45,7 @@ final class ClusterCommands {
     }
     String policy = Inodes.policy(m.policy()).toString();
     c.cluster(ClusterRows.named(row, m.cluster(), policy));
-    Attr root = Inodes.fresh(Attr.ROOT, FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", c.nowNs());
+    Attr root = Attrs.fresh(Attr.ROOT, FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", c.nowNs());
     c.putInode(new InodeRow(root, 0, "", ""));
     c.countNames(0, 1);
     addTokenKey(new LogCommand.AddTokenKey(m.keyId(), m.secret()));

@@ -147,7 +147,7 @@ public final class MetadataState {
           case Command.SetAttr m -> new Attributes(c).set(m);
           case Command.SetXattr m -> new Attributes(c).setXattr(m);
           case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
-          case PosixCommand m -> new PosixCommands(c, writers).apply(client, m);
+          case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
         };
     ChangeLog.record(c, client, command, reply, names.changed());
     return reply;

@@ -2,8 +2,10 @@ package dev.ashlar.master.state;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.PathWalk;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -14,14 +16,17 @@ import dev.ashlar.master.state.table.Rows.PackRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.NodeReply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Queries about paths, directories and attributes, over one read transaction. For a linearizable
@@ -64,6 +69,39 @@ public final class NamespaceQueries {
     return Refusal.checked(() -> Inodes.existing(t, inode).attr());
   }
 
+  /** The last attributes of a deleted file whose extents still exist. */
+  public Attr deletedAttr(long inode) throws AshlarException {
+    Attr last = t.get(Attr.class, Table.DELETED_ATTRS.key(inode));
+    if (last == null) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, "inode " + inode + ": no such deleted file");
+    }
+    return last;
+  }
+
+  /** Empty if the inode has changed or was deleted since it had these attributes. */
+  public Optional<NodeReply.Details> details(Attr shown) {
+    InodeRow row = t.inode(shown.inode());
+    if (row == null || row.attr().version() != shown.version() || t.isBeingEdited(shown.inode())) {
+      return Optional.empty();
+    }
+    FileMap map = shown.size() == 0 || shown.isDirectory() ? null : t.fileMap(shown.inode());
+    long allocated = map == null ? 0 : map.totals().bytes();
+    if (allocated < shown.size()
+        && shown.type() == FileType.FILE
+        && !t.hasUnmigratedContent(shown.inode())) {
+      return Optional.of(details(shown, allocated));
+    }
+    return Optional.of(details(shown, shown.size()));
+  }
+
+  private NodeReply.Details details(Attr attr, long allocatedBytes) {
+    return new NodeReply.Details(
+        attr.inode(),
+        attr.version(),
+        allocatedBytes,
+        !t.keys(Table.XATTRS.key(attr.inode()), 1).isEmpty());
+  }
+
   public MasterReply.Entries readDir(long inode, String after, int limit) throws AshlarException {
     return Refusal.checked(() -> {
       Inodes.directory(t, inode);
@@ -100,6 +138,10 @@ public final class NamespaceQueries {
   public byte[] xattr(long inode, String name) throws AshlarException {
     return Refusal.checked(() -> {
       InodeRow row = Inodes.existing(t, inode);
+      Acl acl = name.equals(Acl.ACCESS) ? Acls.find(t, inode, name) : null;
+      if (acl != null) {
+        return acl.withMode(row.attr().mode()).toBytes();
+      }
       byte[] value =
           name.equals(Attributes.POLICY)
               ? row.attr().policy().isEmpty() ? null : row.attr().policy().getBytes(UTF_8)

@@ -5,15 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -31,9 +34,12 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.testing.RandomRecords;
 import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -357,6 +363,100 @@ class PermissionsTest {
         assertNull(w.tables(t -> t.lease(secret)));
       }
     }
+  }
+
+  /** Entries as tag, permissions and id. */
+  private static byte[] acl(int... entries) {
+    return new Acl(
+            IntStream.range(0, entries.length / 3)
+                .mapToObj(
+                    i -> new Acl.Entry(entries[3 * i], entries[3 * i + 1], entries[3 * i + 2]))
+                .toList())
+        .toBytes();
+  }
+
+  private static Command setAcl(long inode, String name, byte[] value) {
+    return new Command.SetXattr(inode, name, value, false, false);
+  }
+
+  private boolean may(Caller caller, long inode, int rights) {
+    return !(query(caller, new SecurityRequest.CheckAccess(inode, rights)) instanceof ErrorReply);
+  }
+
+  @Test
+  void aclsAndSupplementaryGroupsDecideAccessAlsoOnTheWayToAFile() {
+    Caller carol = new Caller("carol", 1003, 103, "/", "", List.of(new Caller.Group(7)));
+    assertFalse(may(ALICE, secret, 4));
+    ok(
+        ROOT,
+        setAcl(
+            vault,
+            Acl.ACCESS,
+            acl(1, 7, -1, 2, 1, ALICE.uid(), 4, 0, -1, 8, 7, 7, 16, 5, -1, 32, 0, -1)));
+    assertEquals(0750, attr(vault).mode());
+    assertEquals(
+        List.of(true, false, true, false),
+        List.of(
+            may(ALICE, secret, 6),
+            may(BOB, secret, 4),
+            may(carol, vault, 5),
+            may(carol, vault, 2)));
+    ok(ROOT, chmod(vault, 0770)); // raises the mask
+    assertEquals(List.of(false, true), List.of(may(ALICE, vault, 2), may(carol, vault, 2)));
+    ok(
+        ROOT,
+        setAcl(srv, Acl.ACCESS, acl(1, 7, -1, 2, 0, ALICE.uid(), 4, 5, -1, 16, 5, -1, 32, 5, -1)));
+    assertFalse(may(ALICE, secret, 4));
+    denied(carol, setAcl(vault, Acl.ACCESS, acl(1, 7, -1, 4, 7, -1, 32, 7, -1)));
+    World.refused(
+        ErrorCode.INVALID,
+        send(ROOT, setAcl(vault, Acl.ACCESS, acl(1, 7, -1, 2, 7, 5, 4, 7, -1, 32, 7, -1))));
+    World.refused(
+        ErrorCode.INVALID,
+        send(ROOT, setAcl(secret, Acl.DEFAULT, acl(1, 7, -1, 4, 7, -1, 32, 7, -1))));
+
+    ok(carol, new Command.OpenSession("host"));
+    long own = mknod(carol, tmp, "own", 0600);
+    ok(carol, new Command.SetAttr(own, Command.SetAttr.GID, 0, 0, 7, 0, 0));
+    denied(carol, new Command.SetAttr(own, Command.SetAttr.GID, 0, 0, 8, 0, 0));
+  }
+
+  @Test
+  void everyNewEntryInheritsTheDefaultAcl() {
+    ok(
+        ROOT,
+        setAcl(tmp, Acl.DEFAULT, acl(1, 7, -1, 2, 7, BOB.uid(), 4, 0, -1, 16, 7, -1, 32, 0, -1)));
+    long directory = mkdir(ALICE, tmp, "d", 0777);
+    long file = mknod(ALICE, directory, "f", 0666);
+    assertEquals(List.of(0770, 0660), List.of(attr(directory).mode(), attr(file).mode()));
+    assertEquals(List.of(true, false), List.of(may(BOB, file, 6), may(BOB, file, 1)));
+    for (boolean staged : new boolean[] {false, true}) {
+      Attr committed = commit(ALICE, "tmp/d/" + staged + "/f", "user.a", staged).attr();
+      assertEquals(0, committed.mode() & 7);
+      assertTrue(may(BOB, committed.inode(), 4));
+    }
+  }
+
+  @Test
+  void aHoldKeepsTheRightsThatItWasOpenedWithAndNoMore() {
+    long directory = mkdir(ALICE, tmp, "d", 0755);
+    long file = mknod(ALICE, directory, "f", 0666);
+    long lease = ((PosixReply.Granted) ok(BOB, new PosixCommand.OpenClientLease())).token();
+    BiFunction<Long, PosixCommand.LeaseWish, Command> hold =
+        (id, wish) ->
+            new PosixCommand.HoldFile(new PosixCommand.Hold(lease, id), file, wish, 0, new long[0]);
+    ok(BOB, hold.apply(1L, PosixCommand.LeaseWish.NONE));
+    ok(BOB, hold.apply(2L, PosixCommand.LeaseWish.IF_FREE));
+    ok(ALICE, chmod(file, 0600));
+    ok(ALICE, chmod(directory, 0700));
+    assertInstanceOf(MasterReply.AttrReply.class, query(BOB, new MasterRequest.GetAttr(file)));
+    assertTrue(w.<Boolean>tables(t -> new Permissions(t, BOB).mayRead(file)));
+    ok(BOB, hold.apply(2L, PosixCommand.LeaseWish.RECALL));
+    denied(BOB, hold.apply(1L, PosixCommand.LeaseWish.RECALL));
+    denied(BOB, hold.apply(3L, PosixCommand.LeaseWish.RECALL));
+    ok(BOB, new PosixCommand.CloseClientLease(lease));
+    assertFalse(w.<Boolean>tables(t -> new Permissions(t, BOB).mayRead(file)));
+    assertEquals(0, w.rows(Keys.Table.GRANTS.key()));
   }
 
   private static long id(Caller caller) {

@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -42,6 +43,8 @@ public final class RoleTable {
         ChunkRequest.GetServerState.class);
     require(
         Privilege.READ_FILES,
+        NodeRequest.Query.class,
+        NodeRequest.GetDeleted.class,
         MasterRequest.Resolve.class,
         MasterRequest.Lookup.class,
         MasterRequest.GetAttr.class,
@@ -101,6 +104,8 @@ public final class RoleTable {
         ExtentCommand.SetFilePolicy.class,
         PosixCommand.MakeSpecial.class,
         PosixCommand.CreateHeld.class,
+        PosixCommand.CreateUnnamed.class,
+        PosixCommand.RenameWithWhiteout.class,
         PosixCommand.HoldFile.class,
         PosixCommand.SetLocks.class,
         PosixCommand.CommitSmallFiles.class);
@@ -203,6 +208,7 @@ public final class RoleTable {
       case MasterRequest.Submit submit -> submit.command();
       case StaleRequest stale -> stale.query();
       case CommittedRequest committed -> committed.query();
+      case NodeRequest.Query wrapper when wrapper.query() != null -> unwrap(wrapper.query());
       default -> message;
     };
   }

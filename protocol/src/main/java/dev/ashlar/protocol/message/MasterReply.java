@@ -119,6 +119,9 @@ public sealed interface MasterReply extends Message {
   /** Replies for the web console. */
   sealed interface Monitor extends MasterReply permits MonitorReply {}
 
+  /** Replies to clients that cache names and attributes. */
+  sealed interface Node extends MasterReply permits NodeReply {}
+
   /** Replies about shared files, locks and changes. */
   sealed interface Posix extends MasterReply permits PosixReply {}
 

@@ -152,6 +152,9 @@ public sealed interface MasterRequest extends Message {
   /** Requests that serve the web console. */
   sealed interface Monitor extends MasterRequest permits MonitorRequest {}
 
+  /** Queries of clients that cache names and attributes. */
+  sealed interface Node extends MasterRequest permits NodeRequest {}
+
   /** Long polls and stale reads. */
   sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
 

@@ -3,7 +3,8 @@ package dev.ashlar.protocol.message;
 import java.util.List;
 
 /**
- * Commands for clients that share files with POSIX semantics. All need feature level 2.
+ * Commands for clients that share files with POSIX semantics. They need feature level 2, and those
+ * with a tag of 3000 or more need level 4.
  *
  * <p>Holds and locks belong to a <em>client lease</em>, which is renewed and expires like the lease
  * on a file. A command that names an ended client lease fails with LEASE_LOST.
@@ -100,4 +101,15 @@ public sealed interface PosixCommand extends Command.Extension {
       return new CommitSmallFiles(inode, epoch, chunk, files, allocation);
     }
   }
+
+  /**
+   * Like {@link CreateHeld}, for a file without a name. It inherits from the parent directory, and
+   * {@link Command.HardLink} can give it a name while it is held.
+   */
+  @Tag(3002)
+  record CreateUnnamed(Hold hold, Command.Mknod file, long[] dropped) implements PosixCommand {}
+
+  /** Renames, and leaves the character device 0:0 under the old name. Answered by Done. */
+  @Tag(3003)
+  record RenameWithWhiteout(Command.Rename rename, int uid, int gid) implements PosixCommand {}
 }

@@ -7,12 +7,14 @@ import java.net.URLEncoder;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +37,14 @@ public final class IdentityUri {
     uri.append("?issued=").append(identity.issued().toEpochMilli());
     append(uri, "uid", identity.uid());
     append(uri, "gid", identity.gid());
+    if (!identity.groups().isEmpty()) {
+      append(
+          uri,
+          "groups",
+          identity.groups().stream()
+              .map(Integer::toUnsignedString)
+              .collect(Collectors.joining(",")));
+    }
     append(uri, "path", identity.path());
     append(uri, "volume", identity.volume());
     append(uri, "read-only", identity.readOnly() ? "true" : null);
@@ -73,6 +83,7 @@ public final class IdentityUri {
   private static PeerIdentity decode(Matcher parts, X509Certificate certificate) {
     Map<String, String> parameters = parameters(parts.group(3));
     String issued = parameters.remove("issued");
+    String groups = parameters.remove("groups");
     PeerIdentity identity =
         new PeerIdentity(
             parts.group(2),
@@ -86,7 +97,10 @@ public final class IdentityUri {
             issued == null
                 ? certificate.getNotBefore().toInstant()
                 : Instant.ofEpochMilli(Long.parseLong(issued)),
-            certificate.getNotAfter().toInstant());
+            certificate.getNotAfter().toInstant(),
+            groups == null
+                ? List.of()
+                : Arrays.stream(groups.split(",", -1)).map(Integer::parseUnsignedInt).toList());
     if (!parameters.isEmpty()) {
       throw new IllegalArgumentException("unknown parameters " + parameters.keySet());
     }

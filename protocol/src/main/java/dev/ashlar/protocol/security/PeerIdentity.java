@@ -2,6 +2,7 @@ package dev.ashlar.protocol.security;
 
 import java.math.BigInteger;
 import java.time.Instant;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param volume the accessible volume; null if none is named
  * @param issued by the CA's clock, in milliseconds. The certificate is valid from an earlier time,
  *     to allow for clock skew
+ * @param groups the supplementary groups of {@code uid}
  */
 public record PeerIdentity(
     String name,
@@ -24,12 +26,21 @@ public record PeerIdentity(
     boolean readOnly,
     BigInteger serial,
     Instant issued,
-    Instant expires) {
+    Instant expires,
+    List<Integer> groups) {
+  /** The most supplementary groups. */
+  public static final int MAX_GROUPS = 256;
+
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@-]{0,63}");
   private static final int MAX_PATH_LENGTH = 1024;
 
   public PeerIdentity {
     checkName(name);
+    groups = List.copyOf(groups);
+    if (groups.size() > MAX_GROUPS || (uid == null && !groups.isEmpty())) {
+      throw new IllegalArgumentException(
+          "Supplementary groups need a uid, and there can be at most " + MAX_GROUPS);
+    }
     if ((uid == null) != (gid == null)) {
       throw new IllegalArgumentException("A uid and a gid must be given together");
     }
@@ -46,6 +57,20 @@ public record PeerIdentity(
               + MAX_PATH_LENGTH
               + " characters");
     }
+  }
+
+  public PeerIdentity(
+      String name,
+      IdentityRole role,
+      @Nullable Integer uid,
+      @Nullable Integer gid,
+      @Nullable String path,
+      @Nullable String volume,
+      boolean readOnly,
+      BigInteger serial,
+      Instant issued,
+      Instant expires) {
+    this(name, role, uid, gid, path, volume, readOnly, serial, issued, expires, List.of());
   }
 
   /** An identity without limits that is not yet tied to a certificate. */
@@ -78,23 +103,32 @@ public record PeerIdentity(
 
   public PeerIdentity withUser(int newUid, int newGid) {
     return new PeerIdentity(
-        name, role, newUid, newGid, path, volume, readOnly, serial, issued, expires);
+        name, role, newUid, newGid, path, volume, readOnly, serial, issued, expires, groups);
+  }
+
+  public PeerIdentity withGroups(List<Integer> ids) {
+    return new PeerIdentity(
+        name, role, uid, gid, path, volume, readOnly, serial, issued, expires, ids);
   }
 
   public PeerIdentity withPath(@Nullable String limit) {
-    return new PeerIdentity(name, role, uid, gid, limit, volume, readOnly, serial, issued, expires);
+    return new PeerIdentity(
+        name, role, uid, gid, limit, volume, readOnly, serial, issued, expires, groups);
   }
 
   public PeerIdentity withVolume(@Nullable String limit) {
-    return new PeerIdentity(name, role, uid, gid, path, limit, readOnly, serial, issued, expires);
+    return new PeerIdentity(
+        name, role, uid, gid, path, limit, readOnly, serial, issued, expires, groups);
   }
 
   public PeerIdentity withReadOnly(boolean limit) {
-    return new PeerIdentity(name, role, uid, gid, path, volume, limit, serial, issued, expires);
+    return new PeerIdentity(
+        name, role, uid, gid, path, volume, limit, serial, issued, expires, groups);
   }
 
   public PeerIdentity withCertificate(BigInteger number, Instant from, Instant until) {
-    return new PeerIdentity(name, role, uid, gid, path, volume, readOnly, number, from, until);
+    return new PeerIdentity(
+        name, role, uid, gid, path, volume, readOnly, number, from, until, groups);
   }
 
   /** For logs and messages, such as {@code client 'alice'}. */

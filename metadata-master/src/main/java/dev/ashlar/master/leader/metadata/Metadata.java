@@ -104,7 +104,11 @@ public final class Metadata {
           Command.Stage _,
           Command.Allocate _ ->
           store.full();
-      case CloneRange _, PosixCommand.CreateHeld _, PosixCommand.MakeSpecial _ -> store.full();
+      case CloneRange _,
+          PosixCommand.CreateHeld _,
+          PosixCommand.CreateUnnamed _,
+          PosixCommand.MakeSpecial _ ->
+          store.full();
       case AllocateChunks a -> noSpace(a.allocation());
       case CommitFiles m when m.files().stream().anyMatch(Metadata::addsRows) -> store.full();
       case Command.CommitPack p when !p.files().isEmpty() -> store.full();

@@ -1,11 +1,16 @@
 package dev.ashlar.master.state.access;
 
+import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.SetAttr;
 import java.time.Duration;
 
@@ -21,7 +26,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   SetAttr set(SetAttr m) {
     InodeRow row = permissions.visible(m.inode());
     Attr old = row.attr();
-    if (!isAllowedToWriters(m, old) || !permissions.allows(m.inode(), Mode.WRITE)) {
+    if (!isAllowedToWriters(m, old) || !permissions.mayUse(m.inode(), Mode.WRITE)) {
       permissions.requireOwner(row, "change its attributes");
     }
     if (caller.uid() == 0) {
@@ -29,17 +34,17 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
     }
     int gid = sets(m, SetAttr.GID) ? m.gid() : old.gid();
     if ((sets(m, SetAttr.UID) && m.uid() != old.uid())
-        || (gid != old.gid() && gid != caller.gid())) {
+        || (gid != old.gid() && !caller.isMember(gid))) {
       throw permissions.denied(row, "only the superuser can give it to another user or group");
     }
     int mode = old.mode();
     if (sets(m, SetAttr.MODE)) {
-      mode = gid == caller.gid() ? m.mode() : m.mode() & ~Mode.SET_GID;
+      mode = caller.isMember(gid) ? m.mode() : m.mode() & ~Attrs.SET_GID;
       if (old.uid() != caller.uid()) {
-        mode = new Mode(mode, old.uid(), gid).withoutSetId();
+        mode = permissions.withoutSetId(mode, gid);
       }
     } else if (sets(m, SetAttr.UID | SetAttr.GID) && !old.isDirectory()) {
-      mode = Mode.of(old).withoutSetId();
+      mode = permissions.withoutSetId(old.mode(), old.gid());
     }
     return new SetAttr(
         m.inode(), m.mask() | SetAttr.MODE, mode, m.uid(), m.gid(), m.accessedNs(), m.modifiedNs());
@@ -47,10 +52,12 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
 
   /** The side effects of a write: current times and cleared set-ID bits. */
   private boolean isAllowedToWriters(SetAttr m, Attr old) {
-    Mode mode = Mode.of(old);
+
     return !sets(m, SetAttr.UID | SetAttr.GID)
         && (!sets(m, SetAttr.MODE)
-            || (!old.isDirectory() && m.mode() != mode.bits() && m.mode() == mode.withoutSetId()))
+            || (!old.isDirectory()
+                && m.mode() != (old.mode() & 07777)
+                && m.mode() == permissions.withoutSetId(old.mode(), old.gid())))
         && (!sets(m, SetAttr.ACCESSED) || isNow(m.accessedNs()))
         && (!sets(m, SetAttr.MODIFIED) || isNow(m.modifiedNs()));
   }
@@ -74,7 +81,16 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
     return caller.uid() != 0 && (xattr.startsWith("trusted.") || xattr.startsWith("security."));
   }
 
-  void changeXattr(long inode, String name) {
+  /** A writer may remove the capabilities, as its write would. */
+  void removeXattr(Command.RemoveXattr m) {
+    if (!m.name().equals(Attrs.CAPABILITY)
+        || !c.isBounded()
+        || !permissions.mayUse(m.inode(), Mode.WRITE)) {
+      changeXattr(m.inode(), m.name());
+    }
+  }
+
+  private void changeXattr(long inode, String name) {
     InodeRow row = permissions.visible(inode);
     if (needsSuperuser(name)) {
       throw permissions.denied(row, SUPERUSER_ONLY);
@@ -96,8 +112,23 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   void clearSetId(long inode) {
     InodeRow file = c.inode(inode);
     if (file != null && !file.attr().isDirectory() && permissions.losesSetId(file.attr())) {
-      new Attributes(c)
-          .set(new SetAttr(inode, SetAttr.MODE, Mode.of(file.attr()).withoutSetId(), 0, 0, 0, 0));
+      setMode(inode, permissions.withoutSetId(file.attr().mode(), file.attr().gid()));
     }
+  }
+
+  /** An access control list sets the mode, and so clears set-group-ID as a chmod does. */
+  void setXattr(Command.SetXattr m) {
+    changeXattr(m.inode(), m.name());
+    Attr file = Inodes.existing(c, m.inode()).attr();
+    if (m.name().equals(Acl.ACCESS)
+        && Acls.governs(c, m.name())
+        && caller.uid() != 0
+        && !caller.isMember(file.gid())) {
+      setMode(m.inode(), file.mode() & ~Attrs.SET_GID);
+    }
+  }
+
+  private void setMode(long inode, int mode) {
+    new Attributes(c).set(new SetAttr(inode, SetAttr.MODE, mode, 0, 0, 0, 0));
   }
 }

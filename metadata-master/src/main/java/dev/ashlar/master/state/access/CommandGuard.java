@@ -64,9 +64,32 @@ public final class CommandGuard {
       case PosixCommand.SetLocks m -> setLocks(m, execute);
       default -> {
         check(command);
-        yield execute.apply(newInodes.assignOwner(command));
+        Message reply = execute.apply(newInodes.assignOwner(command));
+        if (reply instanceof MasterReply.Opened opened) {
+          grant(command, opened);
+        }
+        yield reply;
       }
     };
+  }
+
+  /** Records the rights with which a command has opened a file. */
+  private void grant(Command command, MasterReply.Opened opened) {
+    long inode = opened.attr().inode();
+    byte[] key =
+        switch (command) {
+          case PosixCommand.HoldFile m -> Grants.key(inode, m.hold());
+          case PosixCommand.CreateHeld m -> Grants.key(inode, m.hold());
+          case PosixCommand.CreateUnnamed m -> Grants.key(inode, m.hold());
+          default -> Grants.key(inode, opened.epoch());
+        };
+    boolean writes =
+        !(command instanceof PosixCommand.HoldFile m && m.wish() == PosixCommand.LeaseWish.NONE);
+    Grants.add(
+        c,
+        key,
+        client,
+        (writes ? Mode.WRITE : 0) | (permissions.allows(inode, Mode.READ) ? Mode.READ : 0));
   }
 
   private void check(Command command) {
@@ -85,7 +108,14 @@ public final class CommandGuard {
       case Command.Mkdir m -> entries.mkdir(m.parent(), m.name());
       case Command.Mknod m -> entries.create(m.parent(), m.name(), NodeType.FILE);
       case PosixCommand.CreateHeld m -> check(m.file());
-      case PosixCommand.MakeSpecial m -> makeSpecial(m.node());
+      case PosixCommand.CreateUnnamed m ->
+          permissions.require(m.file().parent(), Mode.WRITE | Mode.SEARCH);
+      case PosixCommand.RenameWithWhiteout m -> {
+        entries.rename(m.rename());
+        permissions.require(
+            m.rename().parent(), Mode.WRITE | Mode.SEARCH); // a volume limit allows only files
+      }
+      case PosixCommand.MakeSpecial m -> makeSpecial(m.node(), m.rdev());
       case Command.Symlink m -> entries.create(m.parent(), m.name(), NodeType.SYMLINK);
       case Command.HardLink m -> entries.hardLink(m);
       case Command.Unlink m -> entries.remove(m.parent(), m.name());
@@ -98,6 +128,8 @@ public final class CommandGuard {
           permissions.requireOwner(permissions.visible(m.inode()), "break its lease");
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE ->
           requireOpenable(m.inode());
+      case PosixCommand.HoldFile m
+          when (Grants.rights(c, Grants.key(m.inode(), m.hold())) & Mode.WRITE) != 0 -> {}
       case PosixCommand.HoldFile m -> permissions.require(m.inode(), Mode.WRITE);
       case Command.Truncate m when m.epoch() == 0 -> {
         permissions.require(m.inode(), Mode.WRITE);
@@ -113,8 +145,8 @@ public final class CommandGuard {
         permissions.requireRead(m.source());
         write(m.inode(), Command.Link.NONE);
       }
-      case Command.SetXattr m -> attributes.changeXattr(m.inode(), m.name());
-      case Command.RemoveXattr m -> attributes.changeXattr(m.inode(), m.name());
+      case Command.SetXattr m -> attributes.setXattr(m);
+      case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->
           permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
       default ->
@@ -132,10 +164,11 @@ public final class CommandGuard {
     }
   }
 
-  private void makeSpecial(Command.Mknod node) {
+  private void makeSpecial(Command.Mknod node, long rdev) {
     NodeType type = NodeType.ofMode(node.mode());
     entries.create(node.parent(), node.name(), type);
-    if (type.isDevice() && caller.uid() != 0) {
+    boolean whiteout = type == NodeType.CHARACTER_DEVICE && rdev == 0 && c.isBounded();
+    if (type.isDevice() && !whiteout && caller.uid() != 0) {
       throw permissions.denied(node.name(), "only the superuser can create a device");
     }
   }
@@ -175,7 +208,7 @@ public final class CommandGuard {
   }
 
   private void requireOpenable(long inode) {
-    if (!permissions.allows(inode, Mode.WRITE)) {
+    if (!permissions.mayUse(inode, Mode.WRITE)) {
       permissions.requireRead(inode);
     }
   }
@@ -186,12 +219,12 @@ public final class CommandGuard {
     if (!m.ranges().isEmpty() && (c.inode(inode) != null || inode >= c.cluster().nextInode())) {
       requireOpenable(inode);
       if (!m.key().flock() && m.ranges().stream().anyMatch(PosixCommand.LockRange::exclusive)) {
-        permissions.require(inode, Mode.WRITE);
+        permissions.requireUse(inode, Mode.WRITE);
       }
     }
     Message reply = execute.apply(m);
     return reply instanceof PosixReply.Granted granted
-            && !permissions.allows(inode, Permissions.STAT)
+            && !permissions.mayUse(inode, Permissions.STAT)
         ? new PosixReply.Granted(granted.token(), null)
         : reply;
   }

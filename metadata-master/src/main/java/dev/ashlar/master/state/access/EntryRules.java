@@ -34,7 +34,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     InodeRow directory = permissions.directory(parent);
     String path = permissions.requireLookup(directory, name).path();
     boolean ownRoot =
-        path.equals(caller.path()) && Mode.of(directory.attr()).allows(caller, MODIFY);
+        path.equals(caller.path()) && Mode.of(t, directory.attr()).allows(caller, MODIFY);
     if (!ownRoot && !new Scope(caller).isVolumeDirectory(path)) {
       create(parent, name, NodeType.DIRECTORY);
     }

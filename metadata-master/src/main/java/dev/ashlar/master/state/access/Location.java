@@ -28,14 +28,14 @@ record Location(String path, List<Mode> gates) {
     }
     Location location = ROOT;
     for (int i = upwards.size() - 1; i > 0; i--) {
-      location = location.child(upwards.get(i).attr(), upwards.get(i - 1).name());
+      location = location.child(t, upwards.get(i).attr(), upwards.get(i - 1).name());
     }
     return location;
   }
 
   /** An entry of the directory that is at this location. */
-  Location child(Attr directory, String name) {
-    Mode mode = Mode.of(directory);
+  Location child(Tables t, Attr directory, String name) {
+    Mode mode = Mode.of(t, directory);
     return new Location(
         path.length() > SIGNIFICANT_LENGTH ? path : (path.equals("/") ? path : path + "/") + name,
         mode.isSearchableByAll() || gates.contains(mode)

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -49,6 +50,10 @@ record NewInodes(Tables t, Caller caller) {
       case PosixCommand.MakeSpecial m -> new PosixCommand.MakeSpecial(node(m.node()), m.rdev());
       case PosixCommand.CreateHeld m ->
           new PosixCommand.CreateHeld(m.hold(), node(m.file()), m.dropped());
+      case PosixCommand.CreateUnnamed m ->
+          new PosixCommand.CreateUnnamed(m.hold(), node(m.file()), m.dropped());
+      case PosixCommand.RenameWithWhiteout m ->
+          new PosixCommand.RenameWithWhiteout(m.rename(), uid, gid);
       default -> command;
     };
   }
@@ -86,8 +91,8 @@ record NewInodes(Tables t, Caller caller) {
   /** A file that inherits a foreign group from its directory cannot be set-group-ID. */
   private int mode(long parent, int wanted) {
     InodeRow directory = t.inode(parent);
-    return directory == null || Namespace.group(directory, caller.gid()) == caller.gid()
+    return directory == null || caller.isMember(Namespace.group(directory, caller.gid()))
         ? wanted
-        : wanted & ~Mode.SET_GID;
+        : wanted & ~Attrs.SET_GID;
   }
 }

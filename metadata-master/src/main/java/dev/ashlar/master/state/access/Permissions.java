@@ -10,8 +10,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongPredicate;
@@ -63,18 +65,36 @@ public final class Permissions {
 
   /** Whether a write by this caller must clear the file's set-user-ID or set-group-ID bit. */
   boolean losesSetId(Attr file) {
-    Mode mode = Mode.of(file);
+    // Below level 4, an owner in the file's group kept them.
     return caller.uid() != 0
-        && mode.withoutSetId() != mode.bits()
-        && (file.uid() != caller.uid() || file.gid() != caller.gid());
+        && withoutSetId(file.mode(), file.gid()) != (file.mode() & 07777)
+        && (file.uid() != caller.uid()
+            || file.gid() != caller.gid()
+            || (t.level() >= FeatureLevel.STEPWISE && file.links() > 0));
+  }
+
+  /** The bits that remain after this caller writes a file of a group, or changes its owner. */
+  int withoutSetId(int mode, int gid) {
+    return Attrs.withoutSetId(mode, caller.isMember(gid) || t.level() < FeatureLevel.STEPWISE);
   }
 
   public boolean mayRead(long inode) {
-    return allows(inode, Mode.READ);
+    return mayUse(inode, Mode.READ);
   }
 
   public void requireRead(long inode) {
-    require(inode, Mode.READ);
+    requireUse(inode, Mode.READ);
+  }
+
+  /** Whether the caller has these rights now, or has the file open with them. */
+  boolean mayUse(long inode, int wanted) {
+    return allows(inode, wanted) || Grants.any(t, caller, inode, wanted);
+  }
+
+  void requireUse(long inode, int wanted) {
+    if (!mayUse(inode, wanted)) {
+      require(inode, wanted);
+    }
   }
 
   boolean allows(long inode, int wanted) {
@@ -86,7 +106,7 @@ public final class Permissions {
     }
     // A file that was created read-only is still writable through the handle that created it.
     boolean byMode =
-        Mode.of(row.attr()).allows(caller, wanted)
+        Mode.of(t, row.attr()).allows(caller, wanted)
             || (row.attr().uid() == caller.uid() && isOpen(inode));
     return anyName(row, name -> grants(name, wanted, byMode), byMode);
   }
@@ -115,7 +135,8 @@ public final class Permissions {
   /** Whether the caller has the rights of the inode's owner. */
   boolean owns(InodeRow row) {
     boolean owner = caller.uid() == 0 || caller.uid() == row.attr().uid();
-    return anyName(row, name -> grants(name, Mode.WRITE, owner), owner);
+    return anyName(row, name -> grants(name, Mode.WRITE, owner), owner)
+        || (owner && Grants.any(t, caller, row.attr().inode(), STAT));
   }
 
   /**
@@ -150,11 +171,11 @@ public final class Permissions {
         _ ->
             parent == null
                 ? Location.of(t, directory)
-                : parent.child(Inodes.existing(t, directory.parent()).attr(), directory.name()));
+                : parent.child(t, Inodes.existing(t, directory.parent()).attr(), directory.name()));
   }
 
   Location locate(InodeRow directory, String name) {
-    return locate(directory).child(directory.attr(), name);
+    return locate(directory).child(t, directory.attr(), name);
   }
 
   /** Refuses with PERMISSION, or NOT_FOUND. The message never names a hidden path. */
@@ -167,7 +188,7 @@ public final class Permissions {
   }
 
   InodeRow visible(long inode) {
-    require(inode, STAT);
+    requireUse(inode, STAT);
     return Inodes.existing(t, inode);
   }
 

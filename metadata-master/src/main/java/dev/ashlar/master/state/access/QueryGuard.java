@@ -74,7 +74,7 @@ public final class QueryGuard {
     return permissions.visible(inode).attr();
   }
 
-  private Attr lookup(MasterRequest.Lookup m) throws AshlarException {
+  public Attr lookup(MasterRequest.Lookup m) throws AshlarException {
     InodeRow directory = permissions.directory(m.parent());
     if (!m.name().equals(".") && !m.name().equals("..")) {
       permissions.requireLookup(directory, m.name());
@@ -142,7 +142,7 @@ public final class QueryGuard {
       case PosixRequest.AwaitRecalls _, PosixRequest.AwaitLease _ -> {} // see SessionOwners
       case PosixRequest.TestLock m -> {
         if (t.inode(m.key().inode()) != null) {
-          permissions.require(m.key().inode(), Permissions.STAT);
+          permissions.requireUse(m.key().inode(), Permissions.STAT);
         }
       }
       case PosixRequest.ReadChanges m -> {

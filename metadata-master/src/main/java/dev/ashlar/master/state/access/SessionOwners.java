@@ -10,6 +10,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -41,8 +42,12 @@ public final class SessionOwners {
 
   /** Refuses a query that names the client id or client lease of another identity. */
   public static void check(Tables t, Caller caller, MasterRequest query) throws AshlarException {
+    if (query instanceof NodeRequest.Query m && m.query() != null) {
+      check(t, caller, m.query());
+    }
     long client =
         switch (query) {
+          case NodeRequest.Query m -> m.client();
           case MasterRequest.KeepAlive m -> m.client();
           case MasterRequest.GetLayout m -> m.client();
           case MasterRequest.Open m -> m.client();

@@ -26,7 +26,8 @@ public final class Tombstones {
         && (attr.size() > 0 || c.fileMap(attr.inode()) != null)) {
       try {
         c.put(
-            Table.TOMBSTONES.key(attr.inode()), new Tombstone(Location.of(c, file), Mode.of(attr)));
+            Table.TOMBSTONES.key(attr.inode()),
+            new Tombstone(Location.of(c, file), Mode.of(c, attr)));
       } catch (Refusal tooDeep) {
         // Deletion must always work, and restricted callers cannot have opened such a file.
       }

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.ExtentReply.Cloned;
@@ -85,8 +86,7 @@ record Cloning(Changes c, CloneRange m) {
           extent.withRange(extent.offset() - m.sourceOffset() + m.offset(), extent.length()));
     }
     Attr attr =
-        Inodes.content(
-            file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
+        Attrs.content(file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
     c.putAttr(file, attr);
     return new Cloned(attr, length);
   }

@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
@@ -124,7 +125,7 @@ public final class ExtentCommands {
             old.version() + 1,
             old.accessedNs(),
             old.modifiedNs(),
-            c.nowNs(),
+            Attrs.changedNs(old, c.nowNs()),
             policy);
     c.putAttr(file, attr);
     return new MasterReply.AttrReply(attr);

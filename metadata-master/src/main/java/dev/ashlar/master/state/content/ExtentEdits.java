@@ -11,7 +11,9 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
@@ -47,7 +49,26 @@ final class ExtentEdits {
       }
     }
     editor.punch(size, file.attr().size());
-    c.putAttr(file, Inodes.content(file.attr(), size, modifiedNs, c.nowNs()));
+    c.putAttr(file, nextVersion(c, file.attr(), size, modifiedNs));
+  }
+
+  /**
+   * The attributes after a commit or a fold. Journaled writes have been durable and visible since
+   * their fsync, so their ctime is the one that the writer has shown since then.
+   */
+  static Attr nextVersion(Changes c, Attr file, long size, long modifiedNs) {
+    boolean folded = c.bytes(Table.WRITER_VERSIONS.key(file.inode())) != null;
+    if (c.level() < FeatureLevel.STEPWISE
+        || modifiedNs == 0
+        || (!folded && Journals.openOf(c, file.inode()) == null)) {
+      return Attrs.content(file, size, modifiedNs, c.nowNs());
+    }
+    long changedNs =
+        folded && modifiedNs == file.modifiedNs()
+            ? file.changedNs()
+            : Math.max(
+                file.changedNs() + 1, Math.min(modifiedNs, c.nowNs() + Changes.MAX_CLOCK_LEAD_NS));
+    return Attrs.content(file, size, file.version() + 1, modifiedNs, changedNs);
   }
 
   /** Removes the staged parts of a commit, and returns them joined with its last one. */

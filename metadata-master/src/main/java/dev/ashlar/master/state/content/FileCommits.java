@@ -23,6 +23,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Created;
@@ -176,7 +177,7 @@ public final class FileCommits {
   /** Refuses before it changes anything, because the other files of the pack go ahead. */
   private Attr replaceContent(Leased target, File next, Map<Integer, ChunkRow> chunks) {
     InodeRow file = check(target, next);
-    Attr attr = Inodes.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs());
+    Attr attr = ExtentEdits.nextVersion(c, file.attr(), next.size(), next.modifiedNs());
     FileMap map = c.fileMap(target.inode());
     boolean simple =
         map == null
@@ -214,7 +215,7 @@ public final class FileCommits {
     long inode = c.nextInode();
     int gid = Namespace.group(directory, target.gid());
     Attr empty =
-        Inodes.fresh(
+        Attrs.fresh(
             inode,
             FileType.FILE,
             target.mode(),
@@ -224,7 +225,7 @@ public final class FileCommits {
             0,
             policy.toString(),
             c.nowNs());
-    Attr attr = Inodes.content(empty, file.size(), file.modifiedNs(), c.nowNs());
+    Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
     extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range));
     namer.link(inode, name);

@@ -3,7 +3,6 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -14,6 +13,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.List;
 
 /** Operations on a file's content as a whole: resizing it, deleting it, and releasing its lease. */
@@ -56,7 +56,7 @@ public final class FileContents {
     } else {
       ExtentEditor.next(c, attr).punch(size, attr.size());
     }
-    c.putAttr(file, Inodes.content(attr, size, modifiedNs, c.nowNs()));
+    c.putAttr(file, Attrs.content(attr, size, modifiedNs, c.nowNs()));
   }
 
   /** Up to {@code limit} of the staged chunks that {@link #resize} drops. */

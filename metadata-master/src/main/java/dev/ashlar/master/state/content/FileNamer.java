@@ -144,7 +144,7 @@ public final class FileNamer {
     if (replaced != null) {
       names.remove(directory, name.name(), replaced);
     }
-    name.xattrs().forEach(xattr -> c.put(Inodes.xattrKey(inode, xattr.name()), xattr.value()));
     names.add(directory, name.name(), inode);
+    name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.access.Grants;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand.Hold;
 import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
@@ -106,7 +108,8 @@ public final class Holds {
     return new MasterReply.Opened(file, row(inode, hold).epoch, List.of());
   }
 
-  private void register(long client, Hold hold, long inode) {
+  /** Holds a file without any check of it. */
+  public void register(long client, Hold hold, long inode) {
     HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (known == null) {
       if (c.isBounded() && c.keys(Table.HOLDS.key(inode), MAX_PER_FILE).size() == MAX_PER_FILE) {
@@ -184,7 +187,7 @@ public final class Holds {
    * Keeps a held file that lost its last name. An exclusive writer is fenced, as by any deletion.
    */
   public void keepUnlinked(InodeRow file) {
-    c.putInode(new InodeRow(Inodes.links(file.attr(), 0, c.nowNs()), 0, "", ""));
+    c.putInode(new InodeRow(Attrs.links(file.attr(), 0, c.nowNs()), 0, "", ""));
     if (writer(file.attr().inode()).isEmpty()) {
       leases.end(file.attr().inode());
     }
@@ -200,6 +203,7 @@ public final class Holds {
       leases.end(held.inode);
     }
     c.delete(key(held.inode, hold));
+    c.delete(Grants.key(held.inode, hold));
     c.delete(key(Table.CLIENT_HOLDS, hold));
     new FileContents(c, leases).deleteIfUnused(held.inode);
   }

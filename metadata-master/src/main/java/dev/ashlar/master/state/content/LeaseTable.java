@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.access.Grants;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
@@ -100,6 +101,7 @@ public final class LeaseTable {
     }
     c.delete(Table.WRITER_POLICIES.key(inode));
     c.delete(Table.WRITER_VERSIONS.key(inode));
+    c.delete(Grants.key(inode, held.epoch()));
     new Holds(c).leaseEnded(inode);
   }
 

@@ -281,7 +281,7 @@ public final class StepwiseEdit {
 
   /** The switch. A file that cannot get its name keeps the new content, but nobody can see it. */
   private Message publish(InodeRow file) {
-    Attr attr = Inodes.content(file.attr(), change.size(), change.modifiedNs(), c.nowNs());
+    Attr attr = ExtentEdits.nextVersion(c, file.attr(), change.size(), change.modifiedNs());
     c.putAttr(file, attr);
     for (ExtentRow first : new ExtentView(c).current(inode, 0, 1, 1)) {
       if (first.born() == attr.version()) {

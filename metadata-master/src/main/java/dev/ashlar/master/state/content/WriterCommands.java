@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
@@ -75,11 +76,17 @@ public final class WriterCommands {
   }
 
   private long make(Command.Mknod m) {
+    long inode = makeUnnamed(m);
+    names.add(m.parent(), m.name(), inode);
+    return inode;
+  }
+
+  /** Creates a file for a directory without entering it there. The caller names or holds it. */
+  public long makeUnnamed(Command.Mknod m) {
     InodeRow parent = Inodes.directory(c, m.parent());
     Policy policy = Inodes.policyFor(c, m.parent(), m.policy());
     long inode = c.nextInode();
     c.putInode(file(inode, m.mode(), m.uid(), Namespace.group(parent, m.gid()), policy));
-    names.add(m.parent(), m.name(), inode);
     return inode;
   }
 
@@ -102,7 +109,7 @@ public final class WriterCommands {
 
   private InodeRow file(long inode, int mode, int uid, int gid, Policy policy) {
     return new InodeRow(
-        Inodes.fresh(inode, FileType.FILE, mode, uid, gid, 0, 0, policy.toString(), c.nowNs()),
+        Attrs.fresh(inode, FileType.FILE, mode, uid, gid, 0, 0, policy.toString(), c.nowNs()),
         0,
         "",
         "");

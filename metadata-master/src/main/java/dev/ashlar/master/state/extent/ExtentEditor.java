@@ -3,6 +3,7 @@ package dev.ashlar.master.state.extent;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.message.Attr;
 import java.util.function.BooleanSupplier;
@@ -30,6 +31,7 @@ public final class ExtentEditor {
 
   /** Starts the version after that of {@code file}. */
   public static ExtentEditor next(Changes c, Attr file) {
+    Inodes.dropCapability(c, file.inode());
     return new ExtentEditor(c, file.inode(), file.version() + 1);
   }
 

@@ -6,7 +6,9 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.List;
 
 /** Drops the extents of old versions and of deleted files once the leader finds them unpinned. */
@@ -34,6 +36,9 @@ public final class Reclamation {
       FileMap map = new ExtentTable(c, file.inode()).map();
       // The map is ahead of the file while a continuation builds the next version.
       c.putFileMap(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
+      if (c.level() >= FeatureLevel.STEPWISE) {
+        c.put(Table.DELETED_ATTRS.key(file.inode()), Attrs.links(file, 0, c.nowNs()));
+      }
     }
   }
 
@@ -74,6 +79,7 @@ public final class Reclamation {
       if (budget > 0) {
         c.removeFileMap(inode);
         c.delete(Table.TOMBSTONES.key(inode));
+        c.delete(Table.DELETED_ATTRS.key(inode));
       }
     }
   }

@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import java.util.List;
@@ -81,7 +82,7 @@ final class FixedChunkFormat implements ContentFormat {
   @Override
   public Pack beginPack(InodeRow staged, Commits.Accepted chunk) {
     publish(staged.attr(), chunk);
-    Attr pack = packed(Inodes.content(staged.attr(), chunk.row().storedLength(), 0, c.nowNs()));
+    Attr pack = packed(Attrs.content(staged.attr(), chunk.row().storedLength(), 0, c.nowNs()));
     c.putAttr(staged, pack);
     slices.begin(pack.inode());
     return new Pack() {

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.PackedFile;
 import dev.ashlar.protocol.message.CommitFiles.Name;
@@ -146,7 +147,7 @@ final class PackCommit {
     }
     long inode = c.nextInode();
     Attr fresh =
-        Inodes.fresh(
+        Attrs.fresh(
             inode,
             FileType.FILE,
             f.mode(),
@@ -156,7 +157,7 @@ final class PackCommit {
             0,
             policy.toString(),
             c.nowNs());
-    Attr attr = Inodes.content(fresh, f.length(), f.modifiedNs(), c.nowNs());
+    Attr attr = Attrs.content(fresh, f.length(), f.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
     if (target.pack != null && f.length() > 0) {
       target.pack.add(attr, f.offset(), f.length());

@@ -8,15 +8,18 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.SetAttr;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
 import dev.ashlar.protocol.message.MasterReply.Done;
+import java.util.Objects;
 
 /**
  * Applies the commands on attributes and extended attributes. Names that start with {@code ashlar.}
@@ -41,23 +44,10 @@ public final class Attributes {
           ErrorCode.INVALID,
           "This master does not know all of the attributes to set (mask " + s.mask() + ")");
     }
-    Attr a = row.attr();
-    Attr changed =
-        new Attr(
-            a.inode(),
-            a.type(),
-            (s.mask() & SetAttr.MODE) != 0
-                ? (a.mode() & NodeType.MASK) | (s.mode() & 07777)
-                : a.mode(),
-            (s.mask() & SetAttr.UID) != 0 ? s.uid() : a.uid(),
-            (s.mask() & SetAttr.GID) != 0 ? s.gid() : a.gid(),
-            a.links(),
-            a.size(),
-            a.version(),
-            (s.mask() & SetAttr.ACCESSED) != 0 ? s.accessedNs() : a.accessedNs(),
-            (s.mask() & SetAttr.MODIFIED) != 0 ? s.modifiedNs() : a.modifiedNs(),
-            c.nowNs(),
-            a.policy());
+    Attr changed = Attrs.set(row.attr(), s, c.nowNs());
+    if ((s.mask() & (SetAttr.UID | SetAttr.GID)) != 0 && !changed.isDirectory()) {
+      Inodes.dropCapability(c, s.inode());
+    }
     c.putAttr(row, changed);
     return new AttrReply(changed);
   }
@@ -71,6 +61,9 @@ public final class Attributes {
         policy
             ? !row.attr().policy().isEmpty()
             : c.bytes(Inodes.xattrKey(x.inode(), x.name())) != null;
+    if (Acls.governs(c, x.name())) {
+      var _ = Acls.parse(row.attr().type(), x.name(), x.value());
+    }
     if (x.create() && present) {
       throw new Refusal(
           ErrorCode.EXISTS,
@@ -84,10 +77,19 @@ public final class Attributes {
       policyHolder(row);
       c.putAttr(row, Inodes.policy(row.attr(), text, c.nowNs()));
     } else {
-      c.put(Inodes.xattrKey(x.inode(), x.name()), x.value());
       touch(row);
+      store(x.inode(), x.name(), x.value());
     }
     return new Done();
+  }
+
+  /** Stores an extended attribute that has been checked. */
+  public void store(long inode, String name, byte[] value) {
+    if (name.equals(Acl.ACCESS) && Acls.governs(c, name)) {
+      Acls.setAccess(c, inode, Objects.requireNonNull(Acl.parse(value)));
+    } else {
+      c.put(Inodes.xattrKey(inode, name), value);
+    }
   }
 
   public MasterReply removeXattr(Command.RemoveXattr x) {
@@ -114,6 +116,9 @@ public final class Attributes {
   public static void requireInitial(Tables t, String name, byte[] value) {
     validName(t, name);
     requireValueSize(value);
+    if (Acls.governs(t, name)) {
+      var _ = Acls.parse(FileType.FILE, name, value);
+    }
     if (name.equals(POLICY)) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -145,7 +150,7 @@ public final class Attributes {
   }
 
   private void touch(InodeRow row) {
-    c.putAttr(row, Inodes.links(row.attr(), row.attr().links(), c.nowNs()));
+    c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
   }
 
   private static void validName(Tables t, String name) {

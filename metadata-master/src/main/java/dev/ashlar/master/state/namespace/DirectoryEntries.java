@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import dev.ashlar.protocol.message.PosixReply.EntryChange;
@@ -44,11 +45,17 @@ public final class DirectoryEntries {
 
   /** Links an inode under a name. */
   public void add(long parent, String name, long inode) {
+    if (Inodes.existing(c, inode).parent() == 0) {
+      if (Holds.isHeld(c, inode)) {
+        c.delete(Table.TOMBSTONES.key(inode));
+      } else {
+        Acls.inherit(c, parent, inode);
+      }
+    }
     InodeRow row = Inodes.existing(c, inode);
     boolean directory = row.attr().isDirectory();
     c.put(Table.ENTRIES.key(parent, name), new EntryRow(inode, row.attr().type()));
-    Attr attr =
-        directory ? row.attr() : Inodes.links(row.attr(), row.attr().links() + 1, c.nowNs());
+    Attr attr = directory ? row.attr() : Attrs.links(row.attr(), row.attr().links() + 1, c.nowNs());
     if (!directory && row.attr().links() == 0) {
       c.countNames(1, 0);
     }
@@ -82,7 +89,7 @@ public final class DirectoryEntries {
         contents.deleteInode(row);
       }
     } else {
-      detach(row, Inodes.links(row.attr(), links, c.nowNs()), parent, name);
+      detach(row, Attrs.links(row.attr(), links, c.nowNs()), parent, name);
     }
   }
 
@@ -118,7 +125,7 @@ public final class DirectoryEntries {
 
   private void renameLink(long inode, long parent, String name, long newParent, String newName) {
     InodeRow row = Inodes.existing(c, inode);
-    Attr attr = Inodes.links(row.attr(), row.attr().links(), c.nowNs());
+    Attr attr = Attrs.links(row.attr(), row.attr().links(), c.nowNs());
     if (isFirst(row, parent, name)) {
       c.putInode(new InodeRow(attr, newParent, newName, row.target()));
     } else {
@@ -159,6 +166,6 @@ public final class DirectoryEntries {
 
   private void touch(long directory, int entries, int links) {
     InodeRow row = Inodes.existing(c, directory);
-    c.putAttr(row, Inodes.entries(row.attr(), entries, links, c.nowNs()));
+    c.putAttr(row, Attrs.entries(row.attr(), entries, links, c.nowNs()));
   }
 }

@@ -1,13 +1,16 @@
 package dev.ashlar.master.state.namespace;
 
+import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -22,8 +25,6 @@ public final class Namespace {
   /** Longest target of a symbolic link in bytes, as on Linux. */
   private static final int MAX_TARGET_BYTES = 4095;
 
-  private static final int SET_GID = 02000;
-
   private final Changes c;
   private final DirectoryEntries names;
 
@@ -34,10 +35,10 @@ public final class Namespace {
 
   public AttrReply mkdir(Command.Mkdir m) {
     InodeRow parent = requireFreeName(m.parent(), m.name());
-    int inherited = parent.attr().mode() & SET_GID;
+    int inherited = parent.attr().mode() & Attrs.SET_GID;
     long inode = c.nextInode();
     Attr attr =
-        Inodes.fresh(
+        Attrs.fresh(
             inode,
             FileType.DIRECTORY,
             m.mode() | inherited,
@@ -72,7 +73,7 @@ public final class Namespace {
     long inode = c.nextInode();
     c.putInode(
         new InodeRow(
-            Inodes.fresh(
+            Attrs.fresh(
                 inode,
                 FileType.SYMLINK,
                 0777,
@@ -96,7 +97,8 @@ public final class Namespace {
           ErrorCode.PERMISSION,
           Inodes.path(c, h.inode()) + ": a directory cannot have a second name");
     }
-    if (row.attr().links() == 0) {
+    if (row.attr().links() == 0
+        && !(c.level() >= FeatureLevel.STEPWISE && Holds.isHeld(c, h.inode()))) {
       throw new Refusal(
           ErrorCode.NOT_FOUND,
           "inode " + h.inode() + ": a staged file gets its name from a commit");
@@ -217,7 +219,7 @@ public final class Namespace {
 
   /** Returns the group of a new inode, which a set-group-ID directory overrides with its own. */
   public static int group(InodeRow parent, int gid) {
-    return (parent.attr().mode() & SET_GID) == 0 ? gid : parent.attr().gid();
+    return Attrs.group(parent.attr(), gid);
   }
 
   private AttrReply attr(long inode) {

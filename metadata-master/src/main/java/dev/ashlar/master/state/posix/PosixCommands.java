@@ -2,6 +2,8 @@ package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.WriterCommands;
+import dev.ashlar.master.state.namespace.Acls;
+import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -9,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
@@ -21,9 +24,11 @@ public final class PosixCommands {
   private final Changes c;
   private final WriterCommands writers;
   private final Holds holds;
+  private final Namespace namespace;
 
-  public PosixCommands(Changes c, WriterCommands writers) {
+  public PosixCommands(Changes c, WriterCommands writers, Namespace namespace) {
     this.c = c;
+    this.namespace = namespace;
     this.writers = writers;
     this.holds = new Holds(c);
   }
@@ -44,6 +49,15 @@ public final class PosixCommands {
         long inode = writers.mknod(m.file()).attr().inode();
         yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
       }
+      case PosixCommand.CreateUnnamed m -> {
+        c.requireLevel(FeatureLevel.STEPWISE, "Creating a file without a name");
+        dropHolds(client, m.hold().clientLease(), m.dropped());
+        long inode = writers.makeUnnamed(m.file());
+        Acls.inherit(c, m.file().parent(), inode);
+        holds.register(client, m.hold(), inode);
+        yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);
+      }
+      case PosixCommand.RenameWithWhiteout m -> renameWithWhiteout(m);
       case PosixCommand.HoldFile m -> {
         dropHolds(client, m.hold().clientLease(), m.dropped());
         yield holds.hold(client, m.hold(), m.inode(), m.wish(), m.retiredEpoch());
@@ -75,6 +89,25 @@ public final class PosixCommands {
     for (long id : ids) {
       holds.drop(new PosixCommand.Hold(clientLease, id));
     }
+  }
+
+  private MasterReply renameWithWhiteout(PosixCommand.RenameWithWhiteout m) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Renaming with a whiteout");
+    Command.Rename rename = m.rename();
+    if (rename.exchange()) {
+      throw new Refusal(ErrorCode.INVALID, "A rename cannot both exchange and leave a whiteout");
+    }
+    MasterReply reply = namespace.rename(rename);
+    if (c.entry(rename.parent(), rename.name())
+        == null) { // otherwise both names are links to one file
+      int mode = NodeType.CHARACTER_DEVICE.modeBits();
+      var _ =
+          makeSpecial(
+              new PosixCommand.MakeSpecial(
+                  new Command.Mknod(rename.parent(), rename.name(), mode, m.uid(), m.gid(), ""),
+                  0));
+    }
+    return reply;
   }
 
   private MasterReply makeSpecial(PosixCommand.MakeSpecial m) {

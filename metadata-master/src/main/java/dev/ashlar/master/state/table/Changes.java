@@ -38,6 +38,9 @@ public final class Changes extends Tables {
   /** The default {@link #budget}. It decides results, so changing it needs a feature level. */
   public static final int ENTRY_BUDGET = 1_024;
 
+  /** How far a ctime from a client's clock may be ahead of the log's time. */
+  public static final long MAX_CLOCK_LEAD_NS = 5_000_000_000L;
+
   private static final int MAX_HELD_CHUNKS = 1_024;
 
   private final WriteTxn txn;

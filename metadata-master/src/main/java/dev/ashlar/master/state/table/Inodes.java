@@ -10,7 +10,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.Attrs;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
@@ -184,71 +184,6 @@ public final class Inodes {
     return false;
   }
 
-  public static Attr fresh(
-      long inode,
-      FileType type,
-      int mode,
-      int uid,
-      int gid,
-      int links,
-      long size,
-      String policy,
-      long nowNs) {
-    return new Attr(
-        inode, type, mode & 07777, uid, gid, links, size, 0, nowNs, nowNs, nowNs, policy);
-  }
-
-  /** Attributes after a change of content. */
-  public static Attr content(Attr a, long size, long modifiedNs, long nowNs) {
-    return new Attr(
-        a.inode(),
-        a.type(),
-        a.mode(),
-        a.uid(),
-        a.gid(),
-        a.links(),
-        size,
-        a.version() + 1,
-        a.accessedNs(),
-        modifiedNs == 0 ? nowNs : modifiedNs,
-        nowNs,
-        a.policy());
-  }
-
-  /** Returns the attributes after a link, unlink or rename. */
-  public static Attr links(Attr a, int links, long nowNs) {
-    return new Attr(
-        a.inode(),
-        a.type(),
-        a.mode(),
-        a.uid(),
-        a.gid(),
-        links,
-        a.size(),
-        a.version(),
-        a.accessedNs(),
-        a.modifiedNs(),
-        nowNs,
-        a.policy());
-  }
-
-  /** Attributes of a directory after a change of its entries. */
-  public static Attr entries(Attr a, int entries, int links, long nowNs) {
-    return new Attr(
-        a.inode(),
-        a.type(),
-        a.mode(),
-        a.uid(),
-        a.gid(),
-        a.links() + links,
-        a.size() + entries,
-        a.version() + 1,
-        a.accessedNs(),
-        nowNs,
-        nowNs,
-        a.policy());
-  }
-
   public static Attr policy(Attr a, String policy, long nowNs) {
     return new Attr(
         a.inode(),
@@ -261,8 +196,15 @@ public final class Inodes {
         a.version(),
         a.accessedNs(),
         a.modifiedNs(),
-        nowNs,
+        Attrs.changedNs(a, nowNs),
         policy);
+  }
+
+  /** Removes the file capabilities, which must not pass to other content or another owner. */
+  public static void dropCapability(Changes c, long inode) {
+    if (c.level() >= FeatureLevel.STEPWISE) {
+      c.delete(xattrKey(inode, Attrs.CAPABILITY));
+    }
   }
 
   public static byte[] xattrKey(long inode, String name) {

@@ -115,6 +115,13 @@ public final class Keys {
     EDITED_FILES(113),
     /** (inode, user) of extent maps that a continuation reads. */
     PINNED_MAPS(114),
+    /**
+     * (inode, client lease or 0, hold or lease epoch), to the rights that a restricted caller
+     * opened it with.
+     */
+    GRANTS(115),
+    /** (inode) of deleted files whose extents have not been purged, to their last attributes. */
+    DELETED_ATTRS(116),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

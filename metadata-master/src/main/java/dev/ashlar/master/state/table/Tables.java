@@ -306,4 +306,9 @@ public class Tables {
   public final int unmigratedChunks(int limit) {
     return keys(Table.CHUNKS.key(), limit).size();
   }
+
+  /** Whether some of a file's content still has the format of level 1. */
+  public final boolean hasUnmigratedContent(long inode) {
+    return slice(inode) != null || !keys(Table.CHUNKS.key(inode), 1).isEmpty();
+  }
 }

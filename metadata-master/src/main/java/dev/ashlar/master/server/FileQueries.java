@@ -1,0 +1,110 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.journal.JournalGate;
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.NamespaceQueries;
+import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.NodeRequest;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Answers a query after the read barrier, once the changes that it would show are committed. It
+ * also unwraps a {@link NodeRequest.Query} and completes its reply.
+ *
+ * @param restricted the sender, if it has a uid, path or volume
+ */
+@NullMarked
+record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted) {
+  CompletableFuture<Message> answer(Message request, JournalGate.Query query)
+      throws AshlarException {
+    if (!(request instanceof NodeRequest.Query wrapper)) {
+      return gated(request, query);
+    }
+    MasterRequest inner = wrapper.query();
+    if (wrapper.links().size() > NodeRequest.MAX_LINKS
+        || (inner != null && !NodeRequest.Query.accepts(inner))) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "A query must be about files, and have at most " + NodeRequest.MAX_LINKS + " links");
+    }
+    CompletableFuture<Message> reply;
+    try {
+      reply =
+          inner == null
+              ? CompletableFuture.completedFuture(new MasterReply.Done())
+              : gated(inner, query);
+    } catch (AshlarException e) {
+      reply = CompletableFuture.failedFuture(e);
+    }
+    return reply.handle((message, failure) -> {
+      if (failure == null) {
+        return complete(wrapper, (MasterReply) message, null);
+      }
+      AshlarException error = Metadata.toClientError(failure);
+      if (error.code() != ErrorCode.NOT_FOUND) {
+        throw new CompletionException(error);
+      }
+      return complete(
+          wrapper, null, new ErrorReply(error.code(), String.valueOf(error.getMessage())));
+    });
+  }
+
+  private CompletableFuture<Message> gated(Message request, JournalGate.Query query)
+      throws AshlarException {
+    try {
+      return leader.journalGate().answer(request, query);
+    } catch (Refusal refusal) {
+      throw refusal.exception();
+    }
+  }
+
+  private Message complete(
+      NodeRequest.Query request, @Nullable MasterReply reply, @Nullable ErrorReply notFound) {
+    Stream<Attr> shown =
+        switch (reply) {
+          case MasterReply.AttrReply m -> Stream.of(m.attr());
+          case MasterReply.Entries m -> m.entries().stream().map(MasterReply.Entry::attr);
+          case null, default -> Stream.empty();
+        };
+    List<NodeRequest.Link> links = request.links();
+    return metadata.read(txn ->
+        new NodeReply.Answer(
+            reply,
+            notFound,
+            IntStream.range(0, links.size()).filter(i -> !exists(txn, links.get(i))).toArray(),
+            shown.map(new NamespaceQueries(txn)::details).flatMap(Optional::stream).toList()));
+  }
+
+  /** A name that the sender may not look up counts as missing. */
+  private boolean exists(ReadTxn txn, NodeRequest.Link link) {
+    try {
+      Attr found =
+          restricted == null
+              ? new NamespaceQueries(txn).lookup(link.parent(), link.name())
+              : new QueryGuard(txn, restricted)
+                  .lookup(new MasterRequest.Lookup(link.parent(), link.name()));
+      return found.inode() == link.inode();
+    } catch (AshlarException | Refusal e) {
+      return false;
+    }
+  }
+}

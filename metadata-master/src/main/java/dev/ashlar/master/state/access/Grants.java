@@ -1,0 +1,48 @@
+package dev.ashlar.master.state.access;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.PosixCommand;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The rights with which restricted callers have opened files. A grant lasts as long as its hold or
+ * lease, so an open file stays usable after a chmod or a rename.
+ */
+@NullMarked
+public final class Grants {
+  record Grant(long client, int rights) {}
+
+  private Grants() {}
+
+  public static byte[] key(long inode, PosixCommand.Hold hold) {
+    return Table.GRANTS.key(inode, hold.clientLease(), hold.id());
+  }
+
+  /** The key for an exclusive lease. */
+  public static byte[] key(long inode, long epoch) {
+    return Table.GRANTS.key(inode, 0, epoch);
+  }
+
+  static void add(Changes c, byte[] key, long client, int rights) {
+    if (c.level() >= FeatureLevel.STEPWISE) {
+      c.put(key, new Grant(client, rights | rights(c, key)));
+    }
+  }
+
+  static int rights(Tables t, byte[] key) {
+    Grant grant = t.get(Grant.class, key);
+    return grant == null ? 0 : grant.rights;
+  }
+
+  /** Whether the caller has the file open with at least these rights. */
+  static boolean any(Tables t, Caller caller, long inode, int wanted) {
+    return t.all(Grant.class, Table.GRANTS.key(inode)).stream()
+        .map(Tables.Found::row)
+        .anyMatch(grant ->
+            (grant.rights & wanted) == wanted && caller.equals(SessionOwners.of(t, grant.client)));
+  }
+}
