@@ -446,13 +446,16 @@ class MutableFilesTest {
             }));
     compact();
     assertTrue(fs.usage(handle.inode()).usage().extents() <= 2);
+    FileHandle neighbor = create("neighbor", "", bytes(100 * KIB));
+    fs.truncate(neighbor, KIB);
     fs.truncate(handle, 100 * KIB);
     Await.until(
         "the truncated bytes are reclaimed",
         Duration.ofMinutes(1),
         () -> {
           compact();
-          return storedBytes(handle.inode()) == 100 * KIB;
+          // The new chunk may also hold bytes of other sparse chunks, but is at least half live.
+          return storedBytes(handle.inode()) <= 2 * 100 * KIB;
         });
     assertArrayEquals(Arrays.copyOf(model, 100 * KIB), committed(handle.inode()));
     assertArrayEquals(Arrays.copyOf(model, 100 * KIB), read(handle));
