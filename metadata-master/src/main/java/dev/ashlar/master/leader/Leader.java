@@ -298,13 +298,18 @@ public final class Leader {
       return; // the remaining duties move or delete data
     }
     duty("continue large commands", metadata.continuations()::run);
-    duty("look after leases", leases::run);
+    duty("look after leases", () -> leases.run(() -> isShortOfSpace(topology)));
     duty("fold and delete journals", () -> journals.run(topology));
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("track drains and maintenance", () -> lifecycle.run(topology));
     duty("audit digests", () -> digestAudit.run(topology));
     duty("heal", () -> healing.run(topology));
     duty("delete", () -> deleter.run(topology));
+  }
+
+  private boolean isShortOfSpace(Topology topology) {
+    MasterReply.Space space = topology.space(liveness);
+    return space.usableFreeBytes() < space.usableBytes() / 5;
   }
 
   /** Extends leases and heartbeat deadlines by the time for which this process was paused. */

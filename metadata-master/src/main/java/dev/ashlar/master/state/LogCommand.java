@@ -41,6 +41,9 @@ public sealed interface LogCommand {
   /** Commands about file content and its format. */
   sealed interface Content extends LogCommand permits ContentLogCommand {}
 
+  /** Commands about client leases. */
+  sealed interface Posix extends LogCommand permits PosixLogCommand {}
+
   /** Commands about fsync journals. */
   sealed interface Journal extends LogCommand permits JournalLogCommand {}
 

@@ -16,6 +16,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
@@ -174,6 +175,8 @@ public final class MetadataState {
       case JournalLogCommand m -> {
         return new JournalCommands(c).apply(m);
       }
+      case PosixLogCommand.Lapse m -> new LeaseGrace(c).setLapsed(m.clientLease(), true);
+      case PosixLogCommand.DropLapsedHolds m -> new LeaseGrace(c).dropHolds(m);
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
@@ -27,6 +28,11 @@ public final class SessionQueries {
           return owner == null || owner.client() != client;
         })
         .toArray();
+  }
+
+  /** Those of {@code epochs} that are client leases in their grace period. */
+  public long[] lapsedEpochs(long[] epochs) {
+    return Arrays.stream(epochs).filter(epoch -> LeaseGrace.isLapsed(t, epoch)).toArray();
   }
 
   /** An open lease. */

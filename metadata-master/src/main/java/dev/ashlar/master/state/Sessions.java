@@ -6,6 +6,7 @@ import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.posix.ClientLeases;
+import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Encoding;
@@ -84,7 +85,12 @@ final class Sessions {
     changes.caller(caller);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
-        command -> MetadataState.applyClientCommand(changes, c.client(), command);
+        command -> {
+          ErrorReply retry = new LeaseGrace(changes).clearWay(command);
+          return retry != null
+              ? retry
+              : MetadataState.applyClientCommand(changes, c.client(), command);
+        };
     return guard == null ? apply.apply(c.command()) : guard.apply(c.command(), apply);
   }
 

@@ -67,6 +67,8 @@ public final class RoleTable {
         Command.OpenSession.class,
         Command.CloseSession.class,
         PosixCommand.OpenClientLease.class,
+        PosixCommand.OpenClientLeaseWithGrace.class,
+        PosixCommand.ResumeClientLease.class,
         PosixCommand.CloseClientLease.class,
         PosixCommand.DropHolds.class);
     require(
@@ -104,6 +106,7 @@ public final class RoleTable {
         ExtentCommand.SetFilePolicy.class,
         PosixCommand.MakeSpecial.class,
         PosixCommand.CreateHeld.class,
+        PosixCommand.UrgeRecall.class,
         PosixCommand.CreateUnnamed.class,
         PosixCommand.RenameWithWhiteout.class,
         PosixCommand.HoldFile.class,

@@ -103,9 +103,15 @@ public sealed interface MasterReply extends Message {
    * Leases and pins are renewed.
    *
    * @param lost epochs of the caller that are closed
+   * @param lapsed its client leases that must be resumed; see {@link
+   *     PosixCommand.ResumeClientLease}
    */
   @Tag(313)
-  record Alive(long[] lost) implements MasterReply {}
+  record Alive(long[] lost, long[] lapsed) implements MasterReply {
+    public Alive(long[] lost) {
+      this(lost, new long[0]);
+    }
+  }
 
   @Tag(314)
   record TokenReply(BlockToken token) implements MasterReply {}

@@ -112,4 +112,26 @@ public sealed interface PosixCommand extends Command.Extension {
   /** Renames, and leaves the character device 0:0 under the old name. Answered by Done. */
   @Tag(3003)
   record RenameWithWhiteout(Command.Rename rename, int uid, int gid) implements PosixCommand {}
+
+  /**
+   * Like {@link OpenClientLease}, for a lease that does not end when it expires, but
+   * <em>lapses</em>. It then keeps its holds, write leases and locks for a grace period, except
+   * those that another client wants. {@link HoldFile} and {@link SetLocks} fail with STALE_EPOCH
+   * until it is resumed.
+   */
+  @Tag(3004)
+  record OpenClientLeaseWithGrace(int graceSeconds) implements PosixCommand {
+    public static final int MAX_SECONDS = 3_000;
+  }
+
+  /** Ends the lapse of a client lease. Answered by {@link PosixReply.Resumed}. */
+  @Tag(3005)
+  record ResumeClientLease(long clientLease) implements PosixCommand {}
+
+  /**
+   * Tells a file's writer that a hold waits for the lease in order to free space. If the cluster is
+   * too full for the writer's buffered changes, it then drops them. Answered by Done.
+   */
+  @Tag(3006)
+  record UrgeRecall(Hold hold, long inode) implements PosixCommand {}
 }

@@ -17,8 +17,16 @@ public sealed interface PosixReply extends MasterReply.Posix {
   record Blocked(PosixCommand.LockRange range, long clientLease, int pid, String host)
       implements PosixReply {}
 
-  /** Another client waits for the write lease of this hold. */
-  record Recall(long hold, long epoch) {}
+  /**
+   * Another client waits for the write lease of this hold.
+   *
+   * @param urgent see {@link PosixCommand.UrgeRecall}
+   */
+  record Recall(long hold, long epoch, boolean urgent) {
+    public Recall(long hold, long epoch) {
+      this(hold, epoch, false);
+    }
+  }
 
   @Tag(1652)
   record Recalls(List<Recall> recalls) implements PosixReply {}
@@ -52,4 +60,11 @@ public sealed interface PosixReply extends MasterReply.Posix {
   @Tag(1654)
   record SmallFilesCommitted(List<MasterReply.PackedOutcome> outcomes, List<ChunkPlace> next)
       implements PosixReply {}
+
+  /**
+   * @param revoked the inodes whose locks were taken away during the lapse. If there are too many
+   *     for one reply, the lease stays lapsed
+   */
+  @Tag(3033)
+  record Resumed(long[] revoked) implements PosixReply {}
 }

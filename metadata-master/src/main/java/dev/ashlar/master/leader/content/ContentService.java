@@ -162,7 +162,8 @@ public final class ContentService {
         Arrays.stream(m.epochs()).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray(),
         NONE,
         NONE);
-    return new MasterReply.Alive(lost);
+    return new MasterReply.Alive(
+        lost, metadata.read(txn -> new SessionQueries(txn).lapsedEpochs(m.epochs())));
   }
 
   private static MasterReply features(Tables t) {

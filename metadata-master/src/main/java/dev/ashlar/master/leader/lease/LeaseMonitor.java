@@ -3,22 +3,30 @@ package dev.ashlar.master.leader.lease;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.SessionQueries.Lease;
 import dev.ashlar.master.state.SessionQueries.Session;
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.posix.ClientLeases;
+import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.table.Rows.LeaseOwner;
+import dev.ashlar.master.state.table.Tables;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks client liveness on the leader. It renews leases and pins, proposes to close expired
- * leases, and proposes to expire idle sessions.
+ * Tracks client liveness on the leader. It renews leases and pins, proposes to close expired leases
+ * or to start their {@linkplain LeaseGrace grace period}, and proposes to expire idle sessions.
  *
  * <p>This is soft state. A new leader grants every open lease a full term, so a failover never
  * expires one. Thread-safe, but only the duty thread may call {@link #run}.
@@ -33,6 +41,8 @@ public final class LeaseMonitor {
   /** Closing one lease can release a thousand chunks, during which no other command is applied. */
   private static final int MAX_LEASES_PER_COMMAND = 20;
 
+  private static final int MAX_EXAMINED = 1_024;
+
   /** The longest assumed delay of a client's message; clients retry for a minute. */
   private static final long MAX_MESSAGE_DELAY_NS = 120_000_000_000L;
 
@@ -46,6 +56,10 @@ public final class LeaseMonitor {
   private final LogClock logClock;
   private final ReadPins pins;
   private final Map<Long, Long> clients = new HashMap<>();
+
+  /** When the grace period of each expired client lease began. */
+  private final Map<Long, Long> lapsedNs = new HashMap<>();
+
   private long leasesReadNs;
   private long sessionsCheckedNs;
   private long sessionCursor;
@@ -73,6 +87,7 @@ public final class LeaseMonitor {
     clients.put(client, clock.getAsLong());
     for (long epoch : epochs) {
       leases.put(epoch, until);
+      lapsedNs.remove(epoch);
     }
     for (int i = 0; i < inodes.length; i++) {
       long ageMs = i < agesMs.length ? agesMs[i] : MAX_PIN_AGE_MS;
@@ -97,6 +112,7 @@ public final class LeaseMonitor {
     long until = clock.getAsLong() + termNs;
     for (long epoch : epochs) {
       leases.computeIfPresent(epoch, (e, old) -> until);
+      lapsedNs.remove(epoch);
     }
     renew(client, new long[0], inodes, agesMs);
   }
@@ -124,13 +140,16 @@ public final class LeaseMonitor {
     pins.paused(ns);
   }
 
-  public void run() {
+  /**
+   * @param spaceIsShort if so, lapsed leases keep no deleted files
+   */
+  public void run(BooleanSupplier spaceIsShort) {
     long now = clock.getAsLong();
     if (now - leasesReadNs >= termNs / 4) {
       leasesReadNs = now;
       trackOpenLeases(metadata.read(txn -> new SessionQueries(txn).leases()), now);
     }
-    long[] expired = expired(now);
+    long[] expired = expired(now, spaceIsShort);
     if (expired.length > 0) {
       LOG.info("Closing {} leases that were not renewed", expired.length);
       var _ = metadata.propose(new LogCommand.CloseLeases(expired));
@@ -148,20 +167,72 @@ public final class LeaseMonitor {
     for (Lease l : open) {
       leases.put(l.epoch(), before.getOrDefault(l.epoch(), now + termNs));
     }
+    lapsedNs.keySet().retainAll(leases.keySet());
     pins.expire();
   }
 
-  private synchronized long[] expired(long now) {
-    long[] epochs =
-        leases.entrySet().stream()
-            .filter(e -> now - e.getValue() >= 0)
-            .limit(MAX_LEASES_PER_COMMAND)
-            .mapToLong(Map.Entry::getKey)
-            .toArray();
-    for (long e : epochs) {
-      leases.put(e, now + termNs); // propose again after a term if this proposal is lost
+  /** The leases to close now. Each is examined again after a term, in case its proposal is lost. */
+  private long[] expired(long now, BooleanSupplier spaceIsShort) {
+    LongStream.Builder closing = LongStream.builder();
+    int count = 0;
+    for (long epoch : due(now)) {
+      if (count == MAX_LEASES_PER_COMMAND) {
+        break;
+      }
+      if (!metadata.read(txn -> isInGrace(new Tables(txn), epoch, now))) {
+        closing.add(epoch);
+        count++;
+      } else {
+        lapse(epoch, spaceIsShort);
+      }
+      postpone(epoch, now);
     }
-    return epochs;
+    return closing.build().toArray();
+  }
+
+  private synchronized long[] due(long now) {
+    return leases.entrySet().stream()
+        .filter(e -> now - e.getValue() >= 0)
+        .limit(MAX_EXAMINED)
+        .mapToLong(Map.Entry::getKey)
+        .toArray();
+  }
+
+  private synchronized void postpone(long epoch, long now) {
+    leases.put(epoch, now + termNs);
+  }
+
+  /** A write lease shares the fate of its client lease, unless the client renews only that. */
+  private synchronized boolean isInGrace(Tables t, long epoch, long now) {
+    LeaseOwner owner = t.leaseOwner(epoch);
+    if (owner == null || !ClientLeases.isClientLease(owner)) {
+      long clientLease = owner == null ? 0 : Holds.writingClientLease(t, owner.inode());
+      return LeaseGrace.find(t, clientLease) != null
+          && (lapsedNs.containsKey(clientLease)
+              || leases.getOrDefault(clientLease, now) - now < termNs / 3);
+    }
+    LeaseGrace.Row grace = LeaseGrace.find(t, epoch);
+    return grace != null
+        && now - lapsedNs.computeIfAbsent(epoch, _ -> now)
+            < TimeUnit.SECONDS.toNanos(grace.graceSeconds());
+  }
+
+  /** Does nothing for a write lease. */
+  private void lapse(long epoch, BooleanSupplier spaceIsShort) {
+    LeaseGrace.Row grace = metadata.read(txn -> LeaseGrace.find(new Tables(txn), epoch));
+    if (grace == null) {
+      return;
+    }
+    if (!grace.lapsed()) {
+      LOG.info(
+          "Client lease {} was not renewed, and has {} s of grace", epoch, grace.graceSeconds());
+      var _ = metadata.propose(new PosixLogCommand.Lapse(epoch));
+    }
+    long[] holds =
+        metadata.read(txn -> Holds.ofUnlinkedFiles(new Tables(txn), epoch, MAX_EXAMINED));
+    if (holds.length > 0 && spaceIsShort.getAsBoolean()) {
+      var _ = metadata.propose(new PosixLogCommand.DropLapsedHolds(epoch, holds));
+    }
   }
 
   private void expireSessions(long now) {

@@ -100,8 +100,11 @@ public final class CommandGuard {
           ExtentCommand.AllocateChunks _,
           ExtentCommand.StageEdits _,
           PosixCommand.OpenClientLease _,
+          PosixCommand.OpenClientLeaseWithGrace _,
+          PosixCommand.ResumeClientLease _,
           PosixCommand.CloseClientLease _,
           PosixCommand.DropHolds _ -> {}
+      case PosixCommand.UrgeRecall _ -> {} // has an effect only for a hold that waits to write
       case ExtentCommand.Relocate _ -> {} // moves only the extents of Permissions.relocatable
       case CommitFiles _ -> {} // FileCommits asks this guard about each file
       case Command.Allocate m when m.fresh() -> {}

@@ -44,6 +44,9 @@ public final class Holds {
 
   record HeldFile(long inode) {}
 
+  /** The stored form of a {@link PosixReply.Recall} that is not urgent. */
+  record RecallRow(long hold, long epoch) {}
+
   /** Passing a lease on reads all holds of its file. */
   private static final int MAX_PER_FILE = 16_384;
 
@@ -159,7 +162,41 @@ public final class Holds {
   }
 
   private void recall(Hold hold, long epoch) {
-    c.put(key(Table.RECALLS, hold), new PosixReply.Recall(hold.id(), epoch));
+    c.put(key(Table.RECALLS, hold), new RecallRow(hold.id(), epoch));
+  }
+
+  /** See {@link dev.ashlar.protocol.message.PosixCommand.UrgeRecall}. */
+  public void urgeRecall(Hold waiter, long inode) {
+    HoldRow row = find(c, inode, waiter);
+    if (row != null && row.ticket != 0) {
+      writer(inode)
+          .ifPresent(writer ->
+              c.put(
+                  key(Table.RECALLS, writer.hold),
+                  new PosixReply.Recall(writer.hold.id(), writer.epoch, true)));
+    }
+  }
+
+  /** The client lease whose hold has a file's write lease, or 0. */
+  public static long writingClientLease(Tables t, long inode) {
+    return t.lease(inode) == null
+        ? 0
+        : t.all(HoldRow.class, Table.HOLDS.key(inode)).stream()
+            .map(Found::row)
+            .filter(row -> row.epoch != 0)
+            .mapToLong(row -> row.hold.clientLease())
+            .findFirst()
+            .orElse(0);
+  }
+
+  /** The ids of up to {@code limit} holds of a client lease that keep files without a name. */
+  public static long[] ofUnlinkedFiles(Tables t, long clientLease, int limit) {
+    return t.all(HeldFile.class, Table.CLIENT_HOLDS.key(clientLease)).stream()
+        .filter(
+            held -> t.inode(held.row().inode) instanceof InodeRow file && file.attr().links() == 0)
+        .limit(limit)
+        .mapToLong(held -> Keys.number(held.key(), 1))
+        .toArray();
   }
 
   /** Passes a write lease that just ended to the first hold in the queue. */

@@ -43,6 +43,8 @@ public final class ClientLeases {
   public static void close(Changes c, long epoch, long client) {
     dropHoldsAndLocks(c, epoch);
     c.delete(Table.LEASE_EPOCHS.key(epoch));
+    c.delete(Table.GRACES.key(epoch));
+    c.deleteAll(Table.REVOKED.key(epoch));
     c.delete(Table.CLIENT_LEASES.key(client, epoch));
     ChangeLog.countReaders(c, -1);
   }

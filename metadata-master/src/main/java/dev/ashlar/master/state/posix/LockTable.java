@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.LockKey;
 import dev.ashlar.protocol.message.PosixCommand.LockRange;
 import dev.ashlar.protocol.message.PosixReply;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -43,20 +44,31 @@ final class LockTable {
     return new PosixReply.Granted(c.nextEpoch(), file == null ? null : file.attr());
   }
 
-  /** A lock of another owner that conflicts with any of the ranges. */
+  /** A conflicting lock of another owner, except for those that {@link LeaseGrace} would revoke. */
   static PosixReply.@Nullable Blocked conflict(
+      Tables t, long clientLease, LockKey key, List<LockRange> wanted) {
+    return conflicts(t, clientLease, key, wanted).stream()
+        .filter(lock -> !LeaseGrace.isLapsed(t, lock.clientLease()))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** For each other owner, a lock that conflicts with any of the ranges. */
+  static List<PosixReply.Blocked> conflicts(
       Tables t, long clientLease, LockKey key, List<LockRange> wanted) {
     validate(wanted);
     byte[] own = rowKey(clientLease, key);
+    List<PosixReply.Blocked> found = new ArrayList<>();
     for (Found<LockRow> other : t.all(LockRow.class, Table.LOCKS.key(key.inode(), kind(key)))) {
       LockRange range =
           Arrays.equals(other.key(), own) ? null : firstConflict(other.row().ranges, wanted);
       if (range != null) {
-        return new PosixReply.Blocked(
-            range, Keys.number(other.key(), 2), other.row().pid, other.row().host);
+        found.add(
+            new PosixReply.Blocked(
+                range, Keys.number(other.key(), 2), other.row().pid, other.row().host));
       }
     }
-    return null;
+    return found;
   }
 
   private static @Nullable LockRange firstConflict(List<LockRange> held, List<LockRange> wanted) {
@@ -99,6 +111,14 @@ final class LockTable {
     return c.forEachKey(
         Table.CLIENT_LOCKS.key(clientLease),
         key -> remove(c, clientLease, Objects.requireNonNull(c.get(LockKey.class, key))));
+  }
+
+  /** Drops the locks of a client lease on one file. */
+  static void dropFile(Changes c, long clientLease, long inode) {
+    for (Found<LockKey> lock : c.all(LockKey.class, Table.CLIENT_LOCKS.key(clientLease, inode))) {
+      c.spend(1);
+      remove(c, clientLease, lock.row());
+    }
   }
 
   /** Each new lock is compared with those of all other owners. */

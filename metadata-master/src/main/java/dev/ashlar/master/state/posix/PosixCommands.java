@@ -38,6 +38,17 @@ public final class PosixCommands {
     return switch (command) {
       case PosixCommand.OpenClientLease _ ->
           new PosixReply.Granted(ClientLeases.open(c, client), null);
+      case PosixCommand.OpenClientLeaseWithGrace m ->
+          new PosixReply.Granted(new LeaseGrace(c).open(client, m.graceSeconds()), null);
+      case PosixCommand.ResumeClientLease m -> {
+        ClientLeases.require(c, m.clientLease(), client);
+        yield new LeaseGrace(c).resume(m.clientLease());
+      }
+      case PosixCommand.UrgeRecall m -> {
+        ClientLeases.require(c, m.hold().clientLease(), client);
+        holds.urgeRecall(m.hold(), m.inode());
+        yield new MasterReply.Done();
+      }
       case PosixCommand.CloseClientLease m -> {
         ClientLeases.require(c, m.clientLease(), client);
         ClientLeases.close(c, m.clientLease(), client);

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Helpers shared by namespace commands and queries: lookups that throw a {@link Refusal} with a
@@ -108,6 +109,11 @@ public final class Inodes {
   public static boolean isStorable(Tables t, String text) {
     return !FileNames.hasEscapes(text)
         || (t.level() >= FeatureLevel.STEPWISE && FileNames.isByteString(text));
+  }
+
+  /** Like {@link Tables#entry}, for a name that has not been checked. */
+  public static @Nullable EntryRow entryIfValid(Tables t, long parent, String name) {
+    return FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES ? null : t.entry(parent, name);
   }
 
   public static Policy policy(String text) {

@@ -122,6 +122,10 @@ public final class Keys {
     GRANTS(115),
     /** (inode) of deleted files whose extents have not been purged, to their last attributes. */
     DELETED_ATTRS(116),
+    /** (client lease) of client leases with a grace period. */
+    GRACES(117),
+    /** (client lease, inode) of what was revoked from a lapsed client lease. */
+    REVOKED(118),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

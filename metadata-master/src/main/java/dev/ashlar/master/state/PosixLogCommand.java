@@ -1,0 +1,16 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.protocol.message.Tag;
+import org.jspecify.annotations.NullMarked;
+
+/** The leader's commands on client leases. */
+@NullMarked
+public sealed interface PosixLogCommand extends LogCommand.Posix {
+  /** Starts the grace period of a client lease that was not renewed. */
+  @Tag(3002)
+  record Lapse(long clientLease) implements PosixLogCommand {}
+
+  /** Drops holds of a lapsed client lease, so that the space of deleted files comes back. */
+  @Tag(3003)
+  record DropLapsedHolds(long clientLease, long[] ids) implements PosixLogCommand {}
+}

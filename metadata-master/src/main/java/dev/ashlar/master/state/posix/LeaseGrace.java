@@ -1,0 +1,174 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.PosixLogCommand;
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Client leases with a grace period, like those of a courteous NFS server.
+ *
+ * <pre>
+ * renewed --not renewed for a term--> lapsed --grace period ends--> closed
+ * lapsed --the client resumes it--> renewed
+ * </pre>
+ *
+ * <p>A lapsed lease blocks nobody: a command that needs its write lease or its lock on a file
+ * revokes those, and leaves its other files alone. The client learns of revoked locks when it
+ * resumes, and can take no lease or lock before that.
+ */
+@NullMarked
+public final class LeaseGrace {
+  /** The state of one client lease. */
+  public record Row(int graceSeconds, boolean lapsed) {}
+
+  /** Not a refusal, which would undo the revocation. */
+  private static final ErrorReply REVOKED =
+      new ErrorReply(ErrorCode.RETRY, "The file was taken from a client that does not answer");
+
+  private final Changes c;
+
+  public LeaseGrace(Changes c) {
+    this.c = c;
+  }
+
+  public static @Nullable Row find(Tables t, long clientLease) {
+    return t.get(Row.class, Table.GRACES.key(clientLease));
+  }
+
+  public static boolean isLapsed(Tables t, long clientLease) {
+    Row row = find(t, clientLease);
+    return row != null && row.lapsed;
+  }
+
+  long open(long client, int graceSeconds) {
+    c.requireLevel(FeatureLevel.STEPWISE, "A grace period");
+    if (graceSeconds < 1 || graceSeconds > PosixCommand.OpenClientLeaseWithGrace.MAX_SECONDS) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A grace period must be 1 to "
+              + PosixCommand.OpenClientLeaseWithGrace.MAX_SECONDS
+              + " s");
+    }
+    long clientLease = ClientLeases.open(c, client);
+    c.put(Table.GRACES.key(clientLease), new Row(graceSeconds, false));
+    return clientLease;
+  }
+
+  public void setLapsed(long clientLease, boolean lapsed) {
+    Row row = find(c, clientLease);
+    if (row != null) {
+      c.put(Table.GRACES.key(clientLease), new Row(row.graceSeconds, lapsed));
+    }
+  }
+
+  PosixReply.Resumed resume(long clientLease) {
+    LongStream.Builder revoked = LongStream.builder();
+    boolean all =
+        c.forEachKey(
+            Table.REVOKED.key(clientLease),
+            key -> {
+              revoked.add(Keys.number(key, 1));
+              c.delete(key);
+            });
+    setLapsed(clientLease, !all);
+    return new PosixReply.Resumed(revoked.build().toArray());
+  }
+
+  public void dropHolds(PosixLogCommand.DropLapsedHolds m) {
+    if (isLapsed(c, m.clientLease())) {
+      Arrays.stream(m.ids())
+          .limit(c.budget())
+          .forEach(id -> new Holds(c).drop(new PosixCommand.Hold(m.clientLease(), id)));
+    }
+  }
+
+  /**
+   * Revokes what lapsed leases keep from a permitted command. Returns the reply that makes its
+   * sender repeat it, or null if nothing was in its way.
+   */
+  public @Nullable ErrorReply clearWay(Command command) {
+    if (!c.isBounded()) {
+      return null;
+    }
+    boolean revoked =
+        switch (command) {
+          case PosixCommand.HoldFile m -> {
+            requireResumed(m.hold().clientLease());
+            yield m.wish() == PosixCommand.LeaseWish.RECALL && revokeWriter(m.inode(), _ -> true);
+          }
+          case PosixCommand.SetLocks m -> {
+            requireResumed(m.clientLease());
+            yield revokeLocks(m);
+          }
+          case Command.AcquireLease m -> revokeWriter(m.inode(), _ -> true);
+          case Command.Truncate m when m.epoch() == 0 -> revokeWriter(m.inode(), _ -> true);
+          case Command.Create m when !m.exclusive() -> {
+            EntryRow existing = Inodes.entryIfValid(c, m.parent(), m.name());
+            yield existing != null && revokeWriter(existing.inode(), _ -> true);
+          }
+          default -> false;
+        };
+    return revoked ? REVOKED : null;
+  }
+
+  void requireResumed(long clientLease) {
+    if (isLapsed(c, clientLease)) {
+      throw new Refusal(
+          ErrorCode.STALE_EPOCH, "Client lease " + clientLease + " has lapsed: resume it first");
+    }
+  }
+
+  private boolean revokeWriter(long inode, LongPredicate ofClientLease) {
+    long writer = Holds.writingClientLease(c, inode);
+    boolean revoke = writer != 0 && ofClientLease.test(writer) && isLapsed(c, writer);
+    if (revoke) {
+      new LeaseTable(c).end(inode);
+    }
+    return revoke;
+  }
+
+  /**
+   * Ends the write lease too, so that writes under the lock cannot follow those of its next holder.
+   */
+  private boolean revokeLocks(PosixCommand.SetLocks m) {
+    List<PosixReply.Blocked> blockers =
+        LockTable.conflicts(c, m.clientLease(), m.key(), m.ranges());
+    if (blockers.isEmpty()
+        || !blockers.stream().allMatch(lock -> isLapsed(c, lock.clientLease()))) {
+      return false;
+    }
+    long inode = m.key().inode();
+    for (PosixReply.Blocked lock : blockers) {
+      if (c.budget() == 0) {
+        break;
+      }
+      var _ = revokeWriter(inode, writer -> writer == lock.clientLease());
+      LockTable.dropFile(c, lock.clientLease(), inode);
+      recordRevoked(lock.clientLease(), inode);
+    }
+    return true;
+  }
+
+  void recordRevoked(long clientLease, long inode) {
+    c.put(Table.REVOKED.key(clientLease, inode), new byte[0]);
+  }
+}
