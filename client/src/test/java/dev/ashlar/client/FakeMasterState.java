@@ -341,6 +341,7 @@ final class FakeMasterState {
     }
     File file =
         switch (next.target()) {
+          case CommitFiles.Delegated _ -> throw new AssertionError("This fake delegates nothing");
           case CommitFiles.Leased target -> leased(target.inode(), target.epoch());
           case CommitFiles.Created target -> file(stage(target.policy(), 0).attr().inode());
         };

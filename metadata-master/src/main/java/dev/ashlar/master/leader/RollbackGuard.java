@@ -79,7 +79,7 @@ public final class RollbackGuard {
     }
   }
 
-  boolean held() {
+  public boolean held() {
     return row.restored() || !ahead.isEmpty();
   }
 

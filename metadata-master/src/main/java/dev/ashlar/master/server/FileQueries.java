@@ -4,8 +4,12 @@ import dev.ashlar.master.journal.JournalGate;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.NamespaceQueries;
+import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -37,7 +41,7 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   CompletableFuture<Message> answer(Message request, JournalGate.Query query)
       throws AshlarException {
     if (!(request instanceof NodeRequest.Query wrapper)) {
-      return gated(request, query);
+      return gated(0, request, query);
     }
     MasterRequest inner = wrapper.query();
     if (wrapper.links().size() > NodeRequest.MAX_LINKS
@@ -51,7 +55,7 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
       reply =
           inner == null
               ? CompletableFuture.completedFuture(new MasterReply.Done())
-              : gated(inner, query);
+              : gated(wrapper.client(), inner, query);
     } catch (AshlarException e) {
       reply = CompletableFuture.failedFuture(e);
     }
@@ -68,12 +72,46 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
     });
   }
 
-  private CompletableFuture<Message> gated(Message request, JournalGate.Query query)
+  private CompletableFuture<Message> gated(long client, Message request, JournalGate.Query query)
       throws AshlarException {
     try {
+      if (NodeRequest.Query.accepts(request)) {
+        recallDelegations(client, request, query);
+      }
       return leader.journalGate().answer(request, query);
     } catch (Refusal refusal) {
       throw refusal.exception();
+    }
+  }
+
+  /** Fails with RETRY while the answer depends on operations that another client has queued. */
+  private void recallDelegations(long client, Message request, JournalGate.Query query)
+      throws AshlarException {
+    List<Delegations.Row> delegations =
+        metadata.read(txn -> QueryTargets.delegations(new Tables(txn), client, request));
+    if (delegations.isEmpty() || leader.rollback().held()) {
+      return;
+    }
+    if (restricted != null) {
+      requirePermission(query);
+    }
+    for (Delegations.Row row : delegations) {
+      if (metadata.read(txn -> Delegations.needsRecall(new Tables(txn), row))) {
+        var _ = metadata.propose(new PosixLogCommand.RecallDelegation(row.end()));
+      }
+    }
+    throw new AshlarException(Delegations.RECALLED.code(), Delegations.RECALLED.detail());
+  }
+
+  private static void requirePermission(JournalGate.Query query) throws AshlarException {
+    try {
+      var _ = query.run();
+    } catch (AshlarException | Refusal e) {
+      AshlarException error =
+          e instanceof Refusal refusal ? refusal.exception() : (AshlarException) e;
+      if (error.code() == ErrorCode.PERMISSION) {
+        throw error;
+      }
     }
   }
 

@@ -16,6 +16,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
@@ -112,7 +113,7 @@ public final class MetadataState {
   }
 
   /** Applies a client's command that is known not to be a retry. */
-  static Message applyClientCommand(Changes c, long client, Command command) {
+  public static Message applyClientCommand(Changes c, long client, Command command) {
     LeaseTable leases = new LeaseTable(c);
     FileContents contents = new FileContents(c, leases);
     DirectoryEntries names = new DirectoryEntries(c, contents);
@@ -177,6 +178,7 @@ public final class MetadataState {
       }
       case PosixLogCommand.Lapse m -> new LeaseGrace(c).setLapsed(m.clientLease(), true);
       case PosixLogCommand.DropLapsedHolds m -> new LeaseGrace(c).dropHolds(m);
+      case PosixLogCommand.RecallDelegation m -> new Delegations(c).recall(m.end());
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

@@ -13,4 +13,8 @@ public sealed interface PosixLogCommand extends LogCommand.Posix {
   /** Drops holds of a lapsed client lease, so that the space of deleted files comes back. */
   @Tag(3003)
   record DropLapsedHolds(long clientLease, long[] ids) implements PosixLogCommand {}
+
+  /** Recalls a delegation that a query has met, or revokes it if its lease has lapsed. */
+  @Tag(3004)
+  record RecallDelegation(long end) implements PosixLogCommand {}
 }

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.posix.ClientLeases;
+import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
@@ -86,7 +87,9 @@ final class Sessions {
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          ErrorReply retry = new LeaseGrace(changes).clearWay(command);
+          ErrorReply recalled = new Delegations(changes).clearWay(c.client(), command);
+          ErrorReply retry =
+              recalled != null ? recalled : new LeaseGrace(changes).clearWay(command);
           return retry != null
               ? retry
               : MetadataState.applyClientCommand(changes, c.client(), command);

@@ -106,6 +106,8 @@ public final class RoleTable {
         ExtentCommand.SetFilePolicy.class,
         PosixCommand.MakeSpecial.class,
         PosixCommand.CreateHeld.class,
+        PosixCommand.Delegate.class,
+        PosixCommand.ReturnDelegation.class,
         PosixCommand.UrgeRecall.class,
         PosixCommand.CreateUnnamed.class,
         PosixCommand.RenameWithWhiteout.class,

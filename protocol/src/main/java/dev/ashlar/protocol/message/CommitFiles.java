@@ -74,6 +74,20 @@ public record CommitFiles(
   public record Created(int mode, int uid, int gid, String policy) implements Target {}
 
   /**
+   * One operation under a {@linkplain PosixCommand.Delegate delegation}, which happened at the
+   * file's {@code modifiedNs}. It is refused unless all earlier ones were applied.
+   *
+   * @param sequence counts the operations of the hold from 1
+   * @param inode the number of the inode that the command creates, if any, or the file that gets
+   *     the content
+   * @param command a change of names or attributes; null to replace the content of {@code inode}
+   */
+  @Tag(3)
+  public record Delegated(
+      PosixCommand.Hold hold, long sequence, long inode, @Nullable Command command)
+      implements Target {}
+
+  /**
    * Where a file appears, and what appears with it.
    *
    * @param directories the path from {@code parent} to the file's directory. Missing ones are

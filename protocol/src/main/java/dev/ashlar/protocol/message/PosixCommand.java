@@ -134,4 +134,20 @@ public sealed interface PosixCommand extends Command.Extension {
    */
   @Tag(3006)
   record UrgeRecall(Hold hold, long inode) implements PosixCommand {}
+
+  /**
+   * Creates a directory and delegates it to the sender. A <em>delegation</em> is a range of inode
+   * numbers that belongs to a hold. Its client creates and changes these inodes in memory, and
+   * commits the operations later, as {@link CommitFiles.Delegated}. A request of another client for
+   * one of them recalls the hold, and gets RETRY until the delegation is returned. Answered by
+   * {@link PosixReply.Delegated}.
+   */
+  @Tag(3007)
+  record Delegate(Hold hold, Command.Mkdir directory) implements PosixCommand {}
+
+  /**
+   * Ends the delegation of the inodes so far. The hold keeps its unused numbers. Answered by Done.
+   */
+  @Tag(3008)
+  record ReturnDelegation(Hold hold) implements PosixCommand {}
 }

@@ -67,4 +67,12 @@ public sealed interface PosixReply extends MasterReply.Posix {
    */
   @Tag(3033)
   record Resumed(long[] revoked) implements PosixReply {}
+
+  /**
+   * @param end the sender may use the numbers between the directory's and this. 0 if the directory
+   *     was created without a delegation
+   * @param policy that of new files in the directory
+   */
+  @Tag(3034)
+  record Delegated(Attr directory, long end, String policy) implements PosixReply {}
 }

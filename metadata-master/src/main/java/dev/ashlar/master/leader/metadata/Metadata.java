@@ -106,6 +106,7 @@ public final class Metadata {
           store.full();
       case CloneRange _,
           PosixCommand.CreateHeld _,
+          PosixCommand.Delegate _,
           PosixCommand.CreateUnnamed _,
           PosixCommand.MakeSpecial _ ->
           store.full();
@@ -118,7 +119,11 @@ public final class Metadata {
 
   private static boolean addsRows(CommitFiles.File file) {
     CommitFiles.Name name = file.name();
-    return file.target() instanceof CommitFiles.Created || (name != null && name.weight() > 0);
+    return file.target() instanceof CommitFiles.Created
+        || (file.target() instanceof CommitFiles.Delegated operation
+            && operation.command() != null
+            && operation.inode() != 0)
+        || (name != null && name.weight() > 0);
   }
 
   public String noSpace(Allocation allocation) {

@@ -100,6 +100,7 @@ public final class CommandGuard {
           ExtentCommand.AllocateChunks _,
           ExtentCommand.StageEdits _,
           PosixCommand.OpenClientLease _,
+          PosixCommand.ReturnDelegation _,
           PosixCommand.OpenClientLeaseWithGrace _,
           PosixCommand.ResumeClientLease _,
           PosixCommand.CloseClientLease _,
@@ -109,6 +110,10 @@ public final class CommandGuard {
       case CommitFiles _ -> {} // FileCommits asks this guard about each file
       case Command.Allocate m when m.fresh() -> {}
       case Command.Mkdir m -> entries.mkdir(m.parent(), m.name());
+      case PosixCommand.Delegate m
+          when caller.uid() == 0
+              && !NewInodes.isVolumeDirectory(m.directory().parent(), m.directory().name()) ->
+          check(m.directory());
       case Command.Mknod m -> entries.create(m.parent(), m.name(), NodeType.FILE);
       case PosixCommand.CreateHeld m -> check(m.file());
       case PosixCommand.CreateUnnamed m ->

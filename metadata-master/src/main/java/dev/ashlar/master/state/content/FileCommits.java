@@ -1,11 +1,13 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
@@ -25,6 +27,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Created;
 import dev.ashlar.protocol.message.CommitFiles.File;
@@ -34,15 +37,20 @@ import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
+import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Applies {@link CommitFiles} for one client. */
 public final class FileCommits {
+  /** A delegated file has one extent, unless a relocation has split it. */
+  private static final int MAX_DELEGATED_EXTENTS = 4;
+
   private final Changes c;
   private final long client;
   private final LeaseTable leases;
@@ -165,6 +173,7 @@ public final class FileCommits {
             switch (file.target()) {
               case Leased target -> replaceContent(target, file, chunks);
               case Created target -> create(target, file, chunks);
+              case CommitFiles.Delegated target -> applyDelegated(target, file, chunks);
             };
         outcomes.add(new PackedOutcome(attr, null));
       } catch (Refusal refusal) {
@@ -230,6 +239,41 @@ public final class FileCommits {
     extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range));
     namer.link(inode, name);
     return Inodes.existing(c, inode).attr();
+  }
+
+  /** Returns the attributes of a file that got content, and null for other operations. */
+  private @Nullable Attr applyDelegated(
+      CommitFiles.Delegated target, File file, Map<Integer, ChunkRow> chunks) {
+    Command command = target.command();
+    Function<Command, Message> execute =
+        permitted -> MetadataState.applyClientCommand(c, client, permitted);
+    new Delegations(c)
+        .apply(
+            client,
+            target,
+            file.modifiedNs(),
+            () -> {
+              if (command == null) {
+                replaceDelegatedContent(target.inode(), file, chunks);
+              } else {
+                var _ = guard == null ? execute.apply(command) : guard.apply(command, execute);
+              }
+            });
+    return command == null ? Inodes.existing(c, target.inode()).attr() : null;
+  }
+
+  /** If the pack has another policy than the file, compaction moves the bytes later. */
+  private void replaceDelegatedContent(long inode, File next, Map<Integer, ChunkRow> chunks) {
+    InodeRow file = Inodes.writableFile(c, inode);
+    leases.requireFree(inode);
+    FileMap map = c.fileMap(inode);
+    if (map != null && map.totals().extents() > MAX_DELEGATED_EXTENTS) {
+      throw new Refusal(ErrorCode.INVALID, Inodes.path(c, inode) + ": is no longer a small file");
+    }
+    ExtentEditor editor = ExtentEditor.next(c, file.attr());
+    editor.punch(0, file.attr().size());
+    extent(next, chunks).ifPresent(editor::write);
+    c.putAttr(file, Attrs.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs()));
   }
 
   /** A narrow code may stand in for a policy that has no more parity. */

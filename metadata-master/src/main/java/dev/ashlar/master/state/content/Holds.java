@@ -161,7 +161,7 @@ public final class Holds {
     return of(inode).stream().filter(row -> row.epoch != 0).findFirst();
   }
 
-  private void recall(Hold hold, long epoch) {
+  public void recall(Hold hold, long epoch) {
     c.put(key(Table.RECALLS, hold), new RecallRow(hold.id(), epoch));
   }
 
@@ -199,13 +199,32 @@ public final class Holds {
         .toArray();
   }
 
+  public void endRecall(Hold hold) {
+    c.delete(key(Table.RECALLS, hold));
+  }
+
+  public static boolean isRecalled(Tables t, Hold hold) {
+    return t.bytes(key(Table.RECALLS, hold)) != null;
+  }
+
+  /** The inode of a hold, the end of its delegated range, or 0 for an unknown hold. */
+  public static long target(Tables t, Hold hold) {
+    HeldFile held = t.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
+    return held == null ? 0 : held.inode;
+  }
+
+  /** Makes a new hold the owner of a delegated range. */
+  public void registerDelegation(Hold hold, long end) {
+    c.put(key(Table.CLIENT_HOLDS, hold), new HeldFile(end));
+  }
+
   /** Passes a write lease that just ended to the first hold in the queue. */
   void leaseEnded(long inode) {
     List<HoldRow> queue = new ArrayList<>();
     for (HoldRow row : of(inode)) {
       if (row.epoch != 0) {
         update(inode, row, 0, 0);
-        c.delete(key(Table.RECALLS, row.hold));
+        endRecall(row.hold);
       } else if (row.ticket != 0) {
         queue.add(row);
       }
@@ -234,6 +253,12 @@ public final class Holds {
   public void drop(Hold hold) {
     HeldFile held = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (held == null) {
+      return;
+    }
+    if (c.bytes(Table.DELEGATIONS.key(held.inode)) != null) {
+      c.delete(Table.DELEGATIONS.key(held.inode));
+      c.delete(key(Table.CLIENT_HOLDS, hold));
+      endRecall(hold);
       return;
     }
     if (row(held.inode, hold).epoch != 0) {

@@ -49,6 +49,15 @@ public final class PosixCommands {
         holds.urgeRecall(m.hold(), m.inode());
         yield new MasterReply.Done();
       }
+      case PosixCommand.Delegate m -> {
+        ClientLeases.require(c, m.hold().clientLease(), client);
+        yield new Delegations(c).delegate(client, m, namespace);
+      }
+      case PosixCommand.ReturnDelegation m -> {
+        ClientLeases.require(c, m.hold().clientLease(), client);
+        new Delegations(c).giveBack(m.hold());
+        yield new MasterReply.Done();
+      }
       case PosixCommand.CloseClientLease m -> {
         ClientLeases.require(c, m.clientLease(), client);
         ClientLeases.close(c, m.clientLease(), client);

@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +45,7 @@ public final class Changes extends Tables {
   private static final int MAX_HELD_CHUNKS = 1_024;
 
   private final WriteTxn txn;
-  private final long nowNs;
+  private long nowNs;
   private final Function<Changes, OldRows> oldRows;
   private final Map<Long, Counts> counts = new TreeMap<>();
   private final Map<Long, Optional<InodeRow>> inodes = new LinkedHashMap<>();
@@ -61,6 +62,9 @@ public final class Changes extends Tables {
   private int budget;
   private Continuation.Owner owner = Continuation.Owner.NONE;
   private boolean unfinished;
+
+  /** The number that {@link #nextInode} returns next, or 0 for a new one. */
+  private long delegatedInode;
 
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
@@ -381,9 +385,33 @@ public final class Changes extends Tables {
   }
 
   public long nextInode() {
+    long id = delegatedInode;
+    delegatedInode = 0;
+    return id != 0 ? id : reserveInodes(1);
+  }
+
+  /** Returns the first of {@code count} unused inode numbers. */
+  public long reserveInodes(int count) {
     long id = cluster.nextInode();
-    cluster = ClusterRows.nextInode(cluster);
+    cluster = ClusterRows.nextInodes(cluster, count);
     return id;
+  }
+
+  /**
+   * Runs an operation with the time and the inode number that its client has shown for it.
+   *
+   * @param inode 0 if it creates none
+   */
+  public <T> T asDelegated(long inode, long timeNs, Supplier<T> operation) {
+    long logTimeNs = nowNs;
+    nowNs = Math.min(timeNs, logTimeNs + MAX_CLOCK_LEAD_NS);
+    delegatedInode = inode;
+    try {
+      return operation.get();
+    } finally {
+      nowNs = logTimeNs;
+      delegatedInode = 0;
+    }
   }
 
   public long nextChunk() {

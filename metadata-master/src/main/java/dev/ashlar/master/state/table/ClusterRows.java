@@ -38,8 +38,8 @@ public final class ClusterRows {
         r.deletions());
   }
 
-  static ClusterRow nextInode(ClusterRow r) {
-    return next(r, 1, 0, 0, 0);
+  static ClusterRow nextInodes(ClusterRow r, int count) {
+    return next(r, count, 0, 0, 0);
   }
 
   static ClusterRow nextChunk(ClusterRow r) {

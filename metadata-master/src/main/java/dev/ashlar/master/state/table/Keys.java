@@ -126,6 +126,8 @@ public final class Keys {
     GRACES(117),
     /** (client lease, inode) of what was revoked from a lapsed client lease. */
     REVOKED(118),
+    /** (end of the range) of the ranges of inode numbers that belong to a client. */
+    DELEGATIONS(119),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

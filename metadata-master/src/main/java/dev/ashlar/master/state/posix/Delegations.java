@@ -1,0 +1,238 @@
+package dev.ashlar.master.state.posix;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.namespace.Acls;
+import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixCommand.Hold;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ranges of inode numbers whose inodes a client creates and changes in memory; see {@link
+ * PosixCommand.Delegate}.
+ *
+ * <pre>
+ * first              next                  end
+ *   |-- delegated ----|-- reserved, unused --|
+ * </pre>
+ *
+ * <p>Returning a delegation moves {@code first} up to {@code next}. The whole range ends with its
+ * hold.
+ */
+@NullMarked
+public final class Delegations {
+  /**
+   * @param end also reserved, so that no inode has the number that names the range
+   * @param sequence the number of the last operation that was applied
+   * @param ancestors the directories above the delegated trees. Their names and policies are cached
+   *     too
+   */
+  public record Row(
+      Hold hold, long client, long first, long next, long end, long sequence, long[] ancestors) {
+    Row advanced(long newNext, long newSequence, long[] newAncestors) {
+      return new Row(hold, client, first, newNext, end, newSequence, newAncestors);
+    }
+
+    boolean covers(long inode) {
+      return inode >= first && inode < next;
+    }
+  }
+
+  /** The answer to a request that must wait for a recall. */
+  public static final ErrorReply RECALLED =
+      new ErrorReply(
+          ErrorCode.RETRY,
+          "A mount with --writeback has not yet committed its changes to this directory");
+
+  /** Also bounds the inodes that a client caches. */
+  private static final int RANGE = 65_536;
+
+  // Renaming a directory reads the ancestors of all delegations.
+  private static final int MAX_DELEGATIONS = 1_024;
+  private static final int MAX_ANCESTORS = 128;
+
+  private final Changes c;
+  private final Holds holds;
+
+  public Delegations(Changes c) {
+    this.c = c;
+    holds = new Holds(c);
+  }
+
+  public static boolean any(Tables t) {
+    return !t.keys(Table.DELEGATIONS.key(), 1).isEmpty();
+  }
+
+  /** The delegation that includes an inode. */
+  public static Optional<Row> covering(Tables t, long inode) {
+    return t.page(Row.class, Table.DELEGATIONS.key(), Table.DELEGATIONS.key(inode), 1).stream()
+        .map(Tables.Found::row)
+        .filter(row -> row.covers(inode))
+        .findFirst();
+  }
+
+  /** Whether {@link #recall} would change anything. */
+  public static boolean needsRecall(Tables t, Row row) {
+    return !Holds.isRecalled(t, row.hold) || LeaseGrace.isLapsed(t, row.hold.clientLease());
+  }
+
+  private @Nullable Row of(Hold hold) {
+    return c.get(Row.class, Table.DELEGATIONS.key(Holds.target(c, hold)));
+  }
+
+  private void store(Row row) {
+    c.put(Table.DELEGATIONS.key(row.end), row);
+  }
+
+  /**
+   * A directory that would inherit an ACL is not delegated, because clients do not predict that.
+   */
+  PosixReply.Delegated delegate(long client, PosixCommand.Delegate m, Namespace namespace) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Delegating a directory");
+    new LeaseGrace(c).requireResumed(m.hold().clientLease());
+    long parent = m.directory().parent();
+    Row row = Holds.target(c, m.hold()) == 0 ? reserve(client, m.hold()) : of(m.hold());
+    long[] ancestors = row == null ? new long[0] : withAncestorsOf(parent, row.ancestors);
+    if (row == null
+        || row.next == row.end
+        || ancestors.length > MAX_ANCESTORS
+        || Holds.isRecalled(c, m.hold())
+        || Acls.find(c, parent, Acl.DEFAULT) != null) {
+      return new PosixReply.Delegated(namespace.mkdir(m.directory()).attr(), 0, "");
+    }
+    Attr directory =
+        c.asDelegated(row.next, c.nowNs(), () -> namespace.mkdir(m.directory()).attr());
+    store(row.advanced(row.next + 1, row.sequence, ancestors));
+    return new PosixReply.Delegated(directory, row.end, Inodes.policyFor(c, parent, "").toString());
+  }
+
+  private @Nullable Row reserve(long client, Hold hold) {
+    if (c.keys(Table.DELEGATIONS.key(), MAX_DELEGATIONS).size() == MAX_DELEGATIONS) {
+      return null;
+    }
+    long first = c.reserveInodes(RANGE + 1);
+    Row row = new Row(hold, client, first, first, first + RANGE, 0, new long[0]);
+    holds.registerDelegation(hold, row.end);
+    store(row);
+    return row;
+  }
+
+  private long[] withAncestorsOf(long directory, long[] known) {
+    LongStream upwards =
+        LongStream.iterate(
+            directory, inode -> inode != 0, inode -> Inodes.directory(c, inode).parent());
+    return LongStream.concat(Arrays.stream(known), upwards.limit(MAX_ANCESTORS + 1))
+        .distinct()
+        .toArray();
+  }
+
+  void giveBack(Hold hold) {
+    Row row = of(hold);
+    if (row != null) {
+      store(new Row(hold, row.client, row.next, row.next, row.end, row.sequence, new long[0]));
+      holds.endRecall(hold);
+    }
+  }
+
+  /**
+   * Recalls the delegation that a permitted command would disturb. Returns null if there is none.
+   */
+  public @Nullable ErrorReply clearWay(long client, Command command) {
+    if (!c.isBounded() || !any(c)) {
+      return null;
+    }
+    CommandTargets targets = CommandTargets.of(c, command);
+    // The holder's cache of names is right only as long as its own operations alone change them.
+    Stream<Row> byName =
+        targets.directories().stream().flatMap(inode -> covering(c, inode).stream());
+    Stream<Row> byInode =
+        targets.inodes().stream()
+            .flatMap(inode -> covering(c, inode).stream())
+            .filter(row -> row.client != client);
+    Stream<Row> below =
+        targets.subtrees().isEmpty()
+            ? Stream.empty()
+            : c.all(Row.class, Table.DELEGATIONS.key()).stream()
+                .map(Tables.Found::row)
+                .filter(row -> Arrays.stream(row.ancestors).anyMatch(targets.subtrees()::contains));
+    List<Long> ends =
+        Stream.of(byName, byInode, below).flatMap(rows -> rows).map(Row::end).distinct().toList();
+    ends.forEach(this::recall);
+    return ends.isEmpty() ? null : RECALLED;
+  }
+
+  public void recall(long end) {
+    Row row = c.get(Row.class, Table.DELEGATIONS.key(end));
+    if (row == null || row.first == row.next) {
+      return;
+    }
+    if (LeaseGrace.isLapsed(c, row.hold.clientLease())) {
+      holds.drop(row.hold);
+      new LeaseGrace(c).recordRevoked(row.hold.clientLease(), end);
+    } else if (!Holds.isRecalled(c, row.hold)) {
+      holds.recall(row.hold, c.nextEpoch());
+    }
+  }
+
+  /** Checks and applies one operation. A refusal changes nothing. */
+  public void apply(long client, CommitFiles.Delegated operation, long timeNs, Runnable effect) {
+    Row row = of(operation.hold());
+    if (row == null || row.client != client) {
+      throw new Refusal(ErrorCode.LEASE_LOST, "The delegation has ended");
+    }
+    if (operation.sequence() != row.sequence + 1) {
+      throw new Refusal(
+          ErrorCode.CONFLICT, "An earlier operation of the delegation was not applied");
+    }
+    Command command = operation.command();
+    boolean creates =
+        switch (command) {
+          case Command.Mkdir _, Command.Mknod _, Command.Symlink _, PosixCommand.MakeSpecial _ ->
+              true;
+          case Command.HardLink _,
+              Command.Unlink _,
+              Command.Rmdir _,
+              Command.Rename _,
+              Command.SetAttr _ ->
+              false;
+          case null -> false;
+          default ->
+              throw new Refusal(
+                  ErrorCode.INVALID, command.getClass().getSimpleName() + " cannot be delegated");
+        };
+    List<Long> targets =
+        command == null ? List.of(operation.inode()) : CommandTargets.of(c, command).all();
+    if (!targets.stream().allMatch(row::covers)
+        || (creates && (operation.inode() != row.next || row.next == row.end))) {
+      throw new Refusal(ErrorCode.INVALID, "The operation is outside its delegation");
+    }
+    var _ =
+        c.asDelegated(
+            creates ? row.next : 0,
+            timeNs,
+            () -> {
+              effect.run();
+              return true;
+            });
+    store(row.advanced(creates ? row.next + 1 : row.next, operation.sequence(), row.ancestors));
+  }
+}
