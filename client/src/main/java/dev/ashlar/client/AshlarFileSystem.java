@@ -9,6 +9,7 @@ import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.file.PutWriter;
+import dev.ashlar.client.internal.file.SetIdBits;
 import dev.ashlar.client.internal.file.SmallFileWriter;
 import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.client.internal.read.CommittedFile;
@@ -504,7 +505,8 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Truncates a file, or extends it with zeros. The file must not be open for writing. */
   public Attr truncate(long inode, long size) throws AshlarException {
-    return change(new Command.Truncate(inode, 0, size, services.world().wallNs()));
+    return SetIdBits.clear(
+        services, change(new Command.Truncate(inode, 0, size, services.world().wallNs())));
   }
 
   /** Truncates or extends the file, then does an {@link #fsync}. */
@@ -645,15 +647,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   public Attr setattr(long inode, AttrChange change) throws AshlarException {
-    return change(
-        new Command.SetAttr(
-            inode,
-            change.mask(),
-            change.mode(),
-            change.uid(),
-            change.gid(),
-            change.accessedNs(),
-            change.modifiedNs()));
+    return change(change.toCommand(inode));
   }
 
   public byte[] getxattr(long inode, String name) throws AshlarException {

@@ -29,4 +29,9 @@ public record AttrChange(int mask, int mode, int uid, int gid, long accessedNs, 
   public AttrChange modifiedNs(long ns) {
     return new AttrChange(mask | Command.SetAttr.MODIFIED, mode, uid, gid, accessedNs, ns);
   }
+
+  /** The command that makes this change. */
+  public Command.SetAttr toCommand(long inode) {
+    return new Command.SetAttr(inode, mask, mode, uid, gid, accessedNs, modifiedNs);
+  }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.delegation.WriteBack;
 import dev.ashlar.client.internal.posix.LockManager;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -17,8 +18,9 @@ import java.util.concurrent.TimeUnit;
  * are not ordered, and deadlocks are not detected.
  *
  * <p>Writes through {@link OpenFile} are published before an exclusive lock ends, and the next
- * holder reads them. If the masters do not hear from this client for a lease term, its locks end
- * and its handles on the locked files fail with LEASE_LOST.
+ * holder reads them. If the masters do not hear from this client for a lease term (and the
+ * {@linkplain PosixOptions#withGrace grace period}, unless another client wants them), its locks
+ * end and its handles on the locked files fail with LEASE_LOST.
  */
 public final class FileLocks {
   /** The end of a range that covers the rest of the file. */
@@ -26,7 +28,10 @@ public final class FileLocks {
 
   private final LockManager manager;
 
-  FileLocks(LockManager manager) {
+  private final WriteBack writeBack;
+
+  FileLocks(LockManager manager, WriteBack writeBack) {
+    this.writeBack = writeBack;
     this.manager = manager;
   }
 
@@ -42,6 +47,7 @@ public final class FileLocks {
   public OptionalLong tryLock(
       LockOwner owner, long start, long end, boolean exclusive, Duration wait)
       throws AshlarException {
+    writeBack.externalize(owner.inode());
     return manager.lock(
         key(owner),
         owner.pid(),

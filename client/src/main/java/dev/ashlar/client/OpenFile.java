@@ -1,15 +1,26 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.delegation.MemoryHandle;
+import dev.ashlar.client.internal.delegation.WriteBack;
+import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.posix.OpenFileTable;
 import dev.ashlar.client.internal.posix.SharedFile;
+import dev.ashlar.client.internal.posix.SharedHandle;
 import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A handle from a {@link PosixFileSystem}. Thread-safe.
@@ -22,39 +33,68 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * LEASE_LOST is final: unsynced writes or a lock were lost.
  */
 public final class OpenFile implements Closeable {
+  private static final Logger LOG = LoggerFactory.getLogger(OpenFile.class);
+
   private final OpenFileTable table;
-  private final SharedFile.Handle handle;
-  private final SharedFile file;
+  private final WriteBack writeBack;
+
+  // Exactly one of these is set.
+  private final @Nullable SharedHandle shared;
+  private final @Nullable MemoryHandle memory;
+
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  OpenFile(OpenFileTable table, SharedFile.Handle handle) {
+  OpenFile(OpenFileTable table, WriteBack writeBack, SharedHandle handle) {
     this.table = table;
-    this.handle = handle;
-    this.file = handle.file();
+    this.writeBack = writeBack;
+    this.shared = handle;
+    this.memory = null;
+  }
+
+  OpenFile(OpenFileTable table, WriteBack writeBack, MemoryHandle handle) {
+    this.table = table;
+    this.writeBack = writeBack;
+    this.shared = null;
+    this.memory = handle;
   }
 
   public long inode() {
-    return file.inode();
+    return memory != null ? memory.inode() : Objects.requireNonNull(shared).file().inode();
   }
 
   /** The newest known attributes, including buffered writes. Sends nothing. */
   public Attr attr() {
-    return file.attr();
+    if (memory != null) {
+      return memory.attr();
+    }
+    Attr cached = writeBack.peek(inode());
+    return cached != null ? cached : Objects.requireNonNull(shared).file().attr();
   }
 
   /** Like {@link #attr}, after asking the masters. */
   public Attr refresh() throws AshlarException {
-    return file.refresh();
+    Attr cached = writeBack.getattr(inode());
+    if (cached != null) {
+      return cached;
+    }
+    return (shared != null ? shared : Objects.requireNonNull(memory).shared()).file().refresh();
   }
 
   /** The size that a read would see now. */
   public long size() throws AshlarException {
-    return file.read(handle(), ReadableFile::size);
+    return inMemory() != null ? attr().size() : read(ReadableFile::size);
   }
 
   /** Fills {@code target} up to the end of the file. Returns the bytes read, or -1 at the end. */
   public int read(long offset, ByteBuffer target) throws AshlarException {
-    int count = file.read(handle(), content -> content.read(offset, target.duplicate()));
+    OptionalInt local =
+        inMemory() instanceof MemoryHandle handle
+            ? handle.tryRead(offset, target)
+            : OptionalInt.empty();
+    if (local.isPresent()) {
+      return local.getAsInt();
+    }
+    int count = read(content -> content.read(offset, target.duplicate()));
     target.position(target.position() + Math.max(0, count));
     return count;
   }
@@ -62,32 +102,62 @@ public final class OpenFile implements Closeable {
   /** Buffers all remaining bytes and returns their number. Writing past the end leaves a hole. */
   public int write(long offset, ByteBuffer source) throws AshlarException {
     int start = source.position();
-    var _ =
-        file.change(handle(), content -> content.write(offset + source.position() - start, source));
+    if (tryWriteInMemory(offset, source).isEmpty()) {
+      var _ = change(false, content -> content.write(offset + source.position() - start, source));
+    }
     return source.position() - start;
   }
 
   /** Writes at the end of the file, atomically among all clients. Returns the new end. */
   public long append(ByteBuffer source) throws AshlarException {
-    return file.change(
-        handle(),
-        content -> {
-          var _ = content.append(source);
-          return content.size();
-        });
+    OptionalLong end = tryWriteInMemory(null, source);
+    return end.isPresent()
+        ? end.getAsLong()
+        : change(
+            false,
+            content -> {
+              var _ = content.append(source);
+              return content.size();
+            });
   }
 
-  /** Sets the size, then syncs. */
+  private OptionalLong tryWriteInMemory(@Nullable Long offset, ByteBuffer source)
+      throws AshlarException {
+    return inMemory() instanceof MemoryHandle handle
+        ? handle.tryWrite(offset, source)
+        : OptionalLong.empty();
+  }
+
+  /**
+   * Sets the size, then syncs. If the cluster is too full for that, shrinking still frees the
+   * space.
+   */
   public Attr truncate(long size) throws AshlarException {
-    var _ = file.change(handle(), content -> content.truncate(size));
+    boolean frees = size <= attr().size();
+    writeBack.order(frees);
+    var _ =
+        change(
+            frees,
+            content -> {
+              boolean shrinks = size <= content.size();
+              try {
+                return content.truncate(size);
+              } catch (AshlarException e) {
+                if (!shrinks || e.code() != ErrorCode.NO_SPACE) {
+                  throw e;
+                }
+                content.publishHoles();
+                return content.attr();
+              }
+            });
     return attr();
   }
 
   /** Like {@link #truncate}, unless the file is that large already. Reserves no space. */
   public Attr extend(long minSize) throws AshlarException {
     var _ =
-        file.change(
-            handle(),
+        change(
+            false,
             content -> content.size() < minSize ? content.truncate(minSize) : content.attr());
     return attr();
   }
@@ -95,8 +165,8 @@ public final class OpenFile implements Closeable {
   /** Makes a range read as zeros and frees its space. Buffered like a write; keeps the size. */
   public void punchHole(long offset, long length) throws AshlarException {
     var _ =
-        file.change(
-            handle(),
+        change(
+            true,
             content -> {
               content.punchHole(offset, length);
               return true;
@@ -124,29 +194,55 @@ public final class OpenFile implements Closeable {
   private long cloneFrom(
       OpenFile source, long sourceOffset, long offset, long length, boolean whole)
       throws AshlarException {
-    var _ = source.sync();
+    source.flush();
+    var _ = source.handle();
     long count = Ranges.end(sourceOffset, length, source.refresh().size()) - sourceOffset;
     if (count <= 0) {
       return 0;
     }
-    return file.change(
-            handle(),
+    return change(
+            false,
             content -> content.cloneRange(source.inode(), sourceOffset, offset, count, whole))
         .length();
   }
 
   /** See {@link FileReader#dataRanges}; includes buffered writes. */
   public List<DataRange> dataRanges(long offset, long length, int limit) throws AshlarException {
-    return DataRange.copyOf(
-        file.read(handle(), content -> content.dataRanges(offset, length, limit)));
+    return DataRange.copyOf(read(content -> content.dataRanges(offset, length, limit)));
   }
 
   /**
    * Makes this client's writes to the file durable and visible. Sends nothing if there are none.
    */
   public Attr sync() throws AshlarException {
-    file.sync(handle());
+    if (!syncQueue()) {
+      SharedHandle handle = handle();
+      handle.file().sync(handle);
+    }
     return attr();
+  }
+
+  /** Returns whether the file's writes were among the queued operations. */
+  private boolean syncQueue() throws AshlarException {
+    checkOpen();
+    boolean queued = memory != null && memory.tryFlush();
+    writeBack.sync(false);
+    return queued;
+  }
+
+  /**
+   * Does what close(2) needs. That is a {@link #sync}, unless {@link PosixOptions#withWriteBack}
+   * lets it queue the writes. A loss that it reports is reported again by the next {@link #force}.
+   */
+  public void flush() throws AshlarException {
+    checkOpen();
+    if (memory == null || !memory.tryFlush()) {
+      SharedHandle handle = handle();
+      if (handle.file().isDirty()) {
+        writeBack.order(false);
+      }
+      handle.file().flush(handle);
+    }
   }
 
   /**
@@ -154,28 +250,73 @@ public final class OpenFile implements Closeable {
    * AshlarFileSystem#force}.
    */
   public void force() throws AshlarException {
-    table.force(handle());
+    if (!syncQueue()) {
+      table.force(handle());
+    }
   }
 
-  /** Syncs a writable handle, and closes the handle even if that fails. Locks are not affected. */
+  /**
+   * Flushes a writable handle, and closes the handle even if that fails. Locks are not affected.
+   */
   @Override
   public void close() throws AshlarException {
-    if (!closed.getAndSet(true)) {
-      table.close(handle);
+    SharedHandle handle = beginClose();
+    if (handle != null) {
+      try {
+        if (handle.file().isDirty()) {
+          writeBack.order(false);
+        }
+      } finally {
+        table.close(handle);
+      }
     }
   }
 
   /** Like {@link #close}, but returns at once and only logs a failure. Call {@link #sync} first. */
   public void closeInBackground() {
-    if (!closed.getAndSet(true)) {
-      table.closeInBackground(handle);
+    try {
+      SharedHandle handle = beginClose();
+      if (handle != null) {
+        table.closeInBackground(handle);
+      }
+    } catch (AshlarException e) {
+      LOG.debug("Closing file {} failed: {}", inode(), e.getMessage());
     }
   }
 
-  private SharedFile.Handle handle() throws AshlarException {
+  /** Returns the handle that is left to close, if any. */
+  private @Nullable SharedHandle beginClose() throws AshlarException {
+    if (closed.getAndSet(true)) {
+      return null;
+    }
+    return memory != null ? memory.close() : shared;
+  }
+
+  private <T> T read(SharedFile.Operation<ReadableFile, T> operation) throws AshlarException {
+    SharedHandle handle = handle();
+    return handle.file().read(handle, operation);
+  }
+
+  private <T> T change(boolean frees, SharedFile.Operation<MutableFile, T> operation)
+      throws AshlarException {
+    SharedHandle handle = handle();
+    return handle.file().change(handle, frees, operation);
+  }
+
+  private @Nullable MemoryHandle inMemory() throws AshlarException {
+    checkOpen();
+    return memory != null && memory.isInMemory() ? memory : null;
+  }
+
+  /** Moves the file out of memory if necessary. */
+  private SharedHandle handle() throws AshlarException {
+    checkOpen();
+    return memory != null ? memory.shared() : Objects.requireNonNull(shared);
+  }
+
+  private void checkOpen() throws AshlarException {
     if (closed.get()) {
       throw ReadableFile.released(inode());
     }
-    return handle;
   }
 }

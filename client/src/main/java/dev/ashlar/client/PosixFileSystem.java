@@ -1,18 +1,33 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.delegation.MemoryHandle;
+import dev.ashlar.client.internal.delegation.WriteBack;
+import dev.ashlar.client.internal.posix.HoldRegistry;
 import dev.ashlar.client.internal.posix.LockManager;
+import dev.ashlar.client.internal.posix.NodeQueries;
 import dev.ashlar.client.internal.posix.OpenFileTable;
 import dev.ashlar.client.internal.posix.SharedFile;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.Closeable;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -33,71 +48,226 @@ public final class PosixFileSystem implements Closeable {
   private final ClientLease lease;
   private final OpenFileTable files;
   private final FileLocks locks;
+  private final NodeQueries queries;
+  private final WriteBack writeBack;
+  private final PosixXattrs xattrs;
 
   /** Sends nothing. The caller closes {@code fs} after this object. */
   public PosixFileSystem(AshlarFileSystem fs) {
+    this(fs, PosixOptions.DEFAULT);
+  }
+
+  /**
+   * Like {@link #PosixFileSystem(AshlarFileSystem)}. With write-back, queries through {@code fs} do
+   * not show the queued operations, so ask this object instead.
+   */
+  public PosixFileSystem(AshlarFileSystem fs, PosixOptions options) {
+    Credentials credentials = fs.credentials();
+    Caller caller = credentials == null ? null : Caller.of(credentials.identity());
     this.fs = fs;
     this.services = fs.services();
-    this.lease = new ClientLease(services);
-    this.files = new OpenFileTable(services, lease, fs.smallFiles());
-    this.locks = new FileLocks(new LockManager(services, lease, files));
+    this.lease = new ClientLease(services, options.grace());
+    HoldRegistry holds = new HoldRegistry(services, lease);
+    this.files =
+        new OpenFileTable(
+            services, lease, holds, fs.smallFiles(), caller != null && caller.isRestricted());
+    this.queries = new NodeQueries(services);
+    // The permission checks for a uid cannot be predicted.
+    this.writeBack =
+        new WriteBack(
+            services,
+            lease,
+            holds,
+            files,
+            options.writeBack() && (caller == null || caller.uid() == 0));
+    this.locks = new FileLocks(new LockManager(services, lease, files), writeBack);
+    this.xattrs = new PosixXattrs(fs, files, queries, writeBack);
   }
 
   public Attr mkdir(long parent, String name, int mode, Owner owner) throws AshlarException {
-    return submit(new Command.Mkdir(parent, name, mode, owner.uid(), owner.gid()));
+    return created(parent, new Command.Mkdir(parent, name, mode, owner.uid(), owner.gid()));
   }
 
   public Attr symlink(long parent, String name, String target, Owner owner) throws AshlarException {
-    return submit(new Command.Symlink(parent, name, target, owner.uid(), owner.gid()));
+    return created(parent, new Command.Symlink(parent, name, target, owner.uid(), owner.gid()));
   }
 
   /** Creates an empty or special file. {@code rdev} is the 32-bit number of a device. */
   public Attr mknod(long parent, String name, NodeType type, int mode, long rdev, Owner owner)
       throws AshlarException {
     Command.Mknod node = node(parent, name, type.modeBits() | (mode & ~NodeType.MASK), owner);
-    return submit(type == NodeType.FILE ? node : new PosixCommand.MakeSpecial(node, rdev));
+    return created(parent, type == NodeType.FILE ? node : new PosixCommand.MakeSpecial(node, rdev));
   }
 
   private static Command.Mknod node(long parent, String name, int mode, Owner owner) {
     return new Command.Mknod(parent, name, mode, owner.uid(), owner.gid(), "");
   }
 
+  private Attr created(long parent, Command command) throws AshlarException {
+    Attr attr = submit(command);
+    queries.created(parent, attr);
+    return attr;
+  }
+
   private Attr submit(Command command) throws AshlarException {
-    return services.masters().submit(command, MasterReply.AttrReply.class).attr();
+    Attr queued = writeBack.tryApply(command);
+    return queued != null
+        ? queued
+        : current(services.masters().submit(command, MasterReply.AttrReply.class).attr());
+  }
+
+  /** Creates a hard link. It also names a file from {@link #createUnnamed}. */
+  public Attr link(long inode, long parent, String name) throws AshlarException {
+    return submit(new Command.HardLink(inode, parent, name));
   }
 
   public Attr lookup(long parent, String name) throws AshlarException {
-    return current(files.lookup(parent, name));
+    Attr cached = writeBack.lookup(parent, name);
+    return cached != null
+        ? cached
+        : current(
+            queries.query(files.lookupQuery(parent, name), MasterReply.AttrReply.class).attr());
+  }
+
+  /** Looks a name up, and checks links as {@link #staleLinks} does, usually in one request. */
+  public CheckedLookup lookup(long parent, String name, List<NodeRequest.Link> links)
+      throws AshlarException {
+    if (links.size() <= NodeRequest.MAX_LINKS
+        && !writeBack.covers(parent)
+        && links.stream().noneMatch(this::isDelegated)) {
+      NodeReply.Answer answer = queries.ask(files.lookupQuery(parent, name), links);
+      return new CheckedLookup(
+          answer.reply() instanceof MasterReply.AttrReply found ? current(found.attr()) : null,
+          stale(links, answer));
+    }
+    List<NodeRequest.Link> stale = staleLinks(links);
+    try {
+      return new CheckedLookup(lookup(parent, name), stale);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return new CheckedLookup(null, stale);
+    }
+  }
+
+  /** Those of the remembered names that other clients have changed since. */
+  public List<NodeRequest.Link> staleLinks(List<NodeRequest.Link> links) throws AshlarException {
+    List<NodeRequest.Link> unsure = links.stream().filter(link -> !isDelegated(link)).toList();
+    List<NodeRequest.Link> stale = new ArrayList<>();
+    for (int from = 0; from < unsure.size(); from += NodeRequest.MAX_LINKS) {
+      List<NodeRequest.Link> page =
+          unsure.subList(from, Math.min(unsure.size(), from + NodeRequest.MAX_LINKS));
+      stale.addAll(stale(page, queries.ask(null, page)));
+    }
+    return stale;
+  }
+
+  private static List<NodeRequest.Link> stale(
+      List<NodeRequest.Link> links, NodeReply.Answer answer) {
+    return Arrays.stream(answer.staleLinks()).mapToObj(links::get).toList();
+  }
+
+  private boolean isDelegated(NodeRequest.Link link) {
+    return isDelegated(link.inode());
+  }
+
+  /**
+   * Whether no other client can change an inode, or the path to it, without this one noticing.
+   * Sends nothing.
+   */
+  public boolean isDelegated(long inode) {
+    return writeBack.covers(inode);
+  }
+
+  /** Like {@link AshlarFileSystem#readdir}, with this client's buffered changes. */
+  public MasterReply.Entries readdir(long inode, String after, int limit) throws AshlarException {
+    MasterReply.Entries page = writeBack.readdir(inode, after, limit);
+    if (page != null) {
+      return page;
+    }
+    page = queries.query(new MasterRequest.ReadDir(inode, after, limit), MasterReply.Entries.class);
+    return new MasterReply.Entries(
+        page.entries().stream()
+            .map(entry -> new MasterReply.Entry(entry.name(), current(entry.attr())))
+            .toList(),
+        page.more());
+  }
+
+  public String readlink(long inode) throws AshlarException {
+    String cached = writeBack.readlink(inode);
+    return cached != null ? cached : fs.readlink(inode);
+  }
+
+  /**
+   * The bytes of a file that are not holes, counting buffered writes in full. It seldom needs a
+   * request for attributes that this object has just returned.
+   */
+  public long allocatedBytes(Attr attr) throws AshlarException {
+    if (attr.type() != FileType.FILE
+        || attr.size() == 0
+        || writeBack.peek(attr.inode()) != null
+        || !services.level().recentlyAtLeast(FeatureLevel.STEPWISE)) {
+      return attr.size();
+    }
+    long pending = files.pendingBytes(attr.inode()); // first, because a commit may end meanwhile
+    return pending >= attr.size()
+        ? attr.size()
+        : Math.min(attr.size(), queries.allocatedBytes(attr) + pending);
   }
 
   /** Also works for a file that is unlinked, but open here. */
   public Attr getattr(long inode) throws AshlarException {
+    Attr cached = writeBack.getattr(inode);
+    if (cached != null) {
+      return cached;
+    }
     Optional<SharedFile> open = files.find(inode);
-    return open.isPresent() ? open.get().refresh() : current(fs.getattr(inode));
+    return open.isPresent()
+        ? open.get().refresh()
+        : current(
+            queries.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr());
   }
 
   /** The directory above this one. The root is its own parent. */
   public Attr parent(long directory) throws AshlarException {
-    return fs.lookup(directory, "..");
+    return lookup(directory, "..");
   }
 
   /** Adds the size and times of this client's buffered writes to attributes. Sends nothing. */
   public Attr current(Attr fromMasters) {
-    return files.current(fromMasters);
+    Attr cached = writeBack.peek(fromMasters.inode());
+    return cached != null ? cached : files.current(fromMasters);
   }
 
-  /** Sets attributes. Earlier buffered writes do not override a new modification time. */
+  /**
+   * Sets attributes. Earlier buffered writes override neither a new modification time nor new
+   * set-ID bits.
+   */
   public Attr setattr(long inode, AttrChange change) throws AshlarException {
-    if ((change.mask() & Command.SetAttr.MODIFIED) != 0) {
+    Command.SetAttr command = change.toCommand(inode);
+    boolean setId =
+        (change.mask() & Command.SetAttr.MODE) != 0
+            && (change.mode() & (Attrs.SET_UID | Attrs.SET_GID)) != 0;
+    if (setId || (change.mask() & Command.SetAttr.MODIFIED) != 0) {
       files.publish(inode);
     }
-    return current(fs.setattr(inode, change));
+    try {
+      return submit(command);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return files.setIfDeleted(command).orElseThrow(() -> e);
+    }
   }
 
   /** Sets the size of a file, even if other clients are writing it. */
   public Attr truncate(long inode, long size) throws AshlarException {
+    writeBack.externalize(inode);
     if (files.find(inode).isEmpty()) {
       try {
+        writeBack.order(true);
         return current(fs.truncate(inode, size));
       } catch (AshlarException e) {
         if (e.code() != ErrorCode.LEASE_LOST) {
@@ -112,18 +282,46 @@ public final class PosixFileSystem implements Closeable {
 
   /** Removes a name. An open file stays usable until it is closed. */
   public void unlink(long parent, String name) throws AshlarException {
-    retainIfOpen(parent, name);
-    fs.unlink(parent, name);
+    remove(new Command.Unlink(parent, name), parent, name);
+  }
+
+  public void rmdir(long parent, String name) throws AshlarException {
+    if (writeBack.tryApply(new Command.Rmdir(parent, name)) == null) {
+      fs.rmdir(parent, name);
+    }
   }
 
   /** See {@link AshlarFileSystem#rename}. A replaced file stays usable until it is closed. */
   public void rename(
       long parent, String name, long newParent, String newName, boolean noReplace, boolean exchange)
       throws AshlarException {
-    if (!noReplace && !exchange) {
-      retainIfOpen(newParent, newName);
+    Command rename = new Command.Rename(parent, name, newParent, newName, noReplace, exchange);
+    remove(rename, newParent, noReplace || exchange ? null : newName);
+  }
+
+  /**
+   * Renames, and leaves the character device 0:0 under the old name, as overlayfs needs. Needs
+   * feature level 4.
+   */
+  public void renameWithWhiteout(
+      long parent, String name, long newParent, String newName, boolean noReplace, Owner owner)
+      throws AshlarException {
+    FeatureLevel.require(fs.featureLevel(), FeatureLevel.STEPWISE, "Renaming with a whiteout");
+    Command.Rename rename = new Command.Rename(parent, name, newParent, newName, noReplace, false);
+    remove(
+        new PosixCommand.RenameWithWhiteout(rename, owner.uid(), owner.gid()),
+        newParent,
+        noReplace ? null : newName);
+  }
+
+  /** Runs a command by which the file with this name, if any, loses it. */
+  private void remove(Command command, long parent, @Nullable String name) throws AshlarException {
+    if (writeBack.tryApply(command) == null) {
+      if (name != null) {
+        retainIfOpen(parent, name);
+      }
+      services.masters().submit(command, MasterReply.Done.class);
     }
-    fs.rename(parent, name, newParent, newName, noReplace, exchange);
   }
 
   /** Opening for reading takes no hold, to save a log entry. */
@@ -132,7 +330,7 @@ public final class PosixFileSystem implements Closeable {
       return;
     }
     try {
-      Attr attr = fs.lookup(parent, name);
+      Attr attr = lookup(parent, name);
       if (NodeType.of(attr) == NodeType.FILE) {
         files.retain(attr.inode());
       }
@@ -151,7 +349,7 @@ public final class PosixFileSystem implements Closeable {
       throws AshlarException {
     for (int attempt = 1; ; attempt++) {
       try {
-        return new OpenFile(files, files.create(node(parent, name, mode, owner)));
+        return create(node(parent, name, mode, owner));
       } catch (AshlarException e) {
         if (exclusive || e.code() != ErrorCode.EXISTS || attempt == CREATE_ATTEMPTS) {
           throw e;
@@ -164,10 +362,38 @@ public final class PosixFileSystem implements Closeable {
     }
   }
 
+  private OpenFile create(Command.Mknod node) throws AshlarException {
+    WriteBack.Created queued = writeBack.tryCreate(node);
+    if (queued == null) {
+      return createHeld(node, true);
+    }
+    MemoryHandle handle = queued.handle();
+    return handle == null
+        ? open(queued.attr().inode(), OpenMode.WRITE)
+        : new OpenFile(files, writeBack, handle);
+  }
+
+  private OpenFile createHeld(Command.Mknod node, boolean named) throws AshlarException {
+    OpenFile file = new OpenFile(files, writeBack, files.create(node, named));
+    queries.created(node.parent(), file.attr());
+    return file;
+  }
+
+  /**
+   * Creates a file without a name, as O_TMPFILE does, and opens it for writing. It is deleted when
+   * it is closed, unless {@link #link} has named it. Needs feature level 4.
+   */
+  public OpenFile createUnnamed(long directory, int mode, Owner owner) throws AshlarException {
+    FeatureLevel.require(
+        fs.featureLevel(), FeatureLevel.STEPWISE, "Creating a file without a name");
+    writeBack.order(false);
+    return createHeld(node(directory, "", mode, owner), false);
+  }
+
   private @Nullable OpenFile openExisting(long parent, String name, AshlarException exists)
       throws AshlarException {
     try {
-      Attr attr = fs.lookup(parent, name);
+      Attr attr = lookup(parent, name);
       if (attr.isDirectory() || NodeType.of(attr) == NodeType.FILE) {
         return open(attr.inode(), OpenMode.WRITE);
       }
@@ -185,7 +411,28 @@ public final class PosixFileSystem implements Closeable {
    * {@link FileHandle} or a volume has the file's lease, which cannot be recalled.
    */
   public OpenFile open(long inode, OpenMode mode) throws AshlarException {
-    return new OpenFile(files, files.open(inode, mode != OpenMode.READ));
+    boolean writable = mode != OpenMode.READ;
+    MemoryHandle inMemory = writeBack.open(inode, writable);
+    return inMemory != null
+        ? new OpenFile(files, writeBack, inMemory)
+        : new OpenFile(files, writeBack, files.open(inode, writable));
+  }
+
+  /**
+   * Makes the queued operations of {@link PosixOptions#withWriteBack} durable, or reports their
+   * loss.
+   */
+  public void sync() throws AshlarException {
+    writeBack.sync(true);
+  }
+
+  /** Like {@link #sync}, but leaves a loss or a full cluster for that to report. */
+  public void flush() throws AshlarException {
+    writeBack.order(true);
+  }
+
+  public PosixXattrs xattrs() {
+    return xattrs;
   }
 
   public FileLocks locks() {
@@ -198,6 +445,7 @@ public final class PosixFileSystem implements Closeable {
    */
   public ChangeWatcher watch(long inode, ChangeWatcher.Scope scope, boolean includeOwn)
       throws AshlarException {
+    writeBack.order(false);
     var _ = fs.getattr(inode);
     return new ChangeWatcher(services, lease, files, inode, scope, includeOwn, false);
   }
@@ -216,7 +464,11 @@ public final class PosixFileSystem implements Closeable {
   @Override
   public void close() throws AshlarException {
     try (lease) {
-      files.shutDown();
+      try {
+        writeBack.sync(true);
+      } finally {
+        files.shutDown();
+      }
     }
   }
 }

@@ -162,7 +162,7 @@ class LayeringTest {
   @ArchTest
   static final ArchRule ONLY_THE_API_CHOOSES_THE_LEVEL_1_CLIENT =
       never(
-          "dev.ashlar.client.internal.[buffer|session|read|stripe|file|batch|compact|posix]",
+          "dev.ashlar.client.internal.[buffer|session|read|stripe|file|batch|compact|posix|delegation]",
           "dev.ashlar.client.internal.level1");
 
   @ArchTest

@@ -15,6 +15,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.ChangeWatcher;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.LockConflict;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.OpenFile;
@@ -26,6 +27,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -260,6 +262,47 @@ class PosixFilesTest {
       assertEquals(expected.getValue(), text(file));
       file.close();
       awaitDeleted(file.inode());
+    }
+  }
+
+  @Test
+  void aReaderGetsAllThatWasWrittenBeforeAnotherClientDeletedTheFile() throws Exception {
+    try (OpenFile reader = a.open(put("f", "one"), OpenMode.READ)) {
+      put("f", "one two");
+      b.unlink(dir, "f");
+      awaitDeleted(reader.inode());
+      assertEquals(7, reader.refresh().size());
+      assertEquals("one two", text(reader));
+      assertEquals(0600, a.setattr(reader.inode(), AttrChange.NONE.mode(0600)).mode());
+    }
+  }
+
+  @Test
+  void everyChangeOfContentDropsPrivileges() throws Exception {
+    try (AshlarFileSystem user =
+        AshlarFileSystem.connect(ClientConfig.of(cluster.address()).withOwner(1000, 100))) {
+      long inode = put("program", "text");
+      long source = put("source", "other");
+      for (int kind = 0; kind < 5; kind++) {
+        fs.setattr(inode, AttrChange.NONE.mode(06777));
+        fs.setxattr(inode, Attrs.CAPABILITY, new byte[20], false, false);
+        if (kind == 0) {
+          user.truncate(inode, 3);
+        } else {
+          FileHandle handle = user.open(inode, OpenMode.WRITE);
+          switch (kind) {
+            case 1 -> user.append(handle, UTF_8.encode("x"));
+            case 2 -> user.punchHole(handle, 0, 1);
+            case 3 -> user.truncate(handle, 9);
+            default -> user.cloneRange(source, 0, handle, 0, 2);
+          }
+          user.release(handle);
+        }
+        assertEquals(
+            List.of(0777, List.of()),
+            List.of(fs.getattr(inode).mode(), fs.listxattrs(inode)),
+            "kind " + kind);
+      }
     }
   }
 

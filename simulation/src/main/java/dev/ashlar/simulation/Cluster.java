@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
+import dev.ashlar.client.PosixOptions;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
@@ -102,6 +103,7 @@ final class Cluster {
             .withBlockTimeout(Duration.ofSeconds(10))
             .withMemoryBytes(16 << 20);
     SharingWorkload sharing = new SharingWorkload();
+    WriteBackWorkload trees = new WriteBackWorkload();
     for (int i = 1; i <= plan.clients(); i++) {
       List<BiConsumer<AshlarFileSystem, SimWorld>> works = new ArrayList<>();
       for (String part : List.of("", "b")) {
@@ -110,12 +112,18 @@ final class Cluster {
         loads.add(load);
         works.add(load::run);
       }
-      if (plan.seed() % 4 == 0) {
+      if (plan.seed() % 2 == 0) {
+        boolean writeBack = plan.seed() % 4 == 2;
+        PosixOptions options =
+            PosixOptions.DEFAULT
+                .withWriteBack(writeBack)
+                .withGrace(Duration.ofSeconds(i % 2 * 30L));
         Workload load =
             new Workload(
                 "c" + i + "s", model, plan.policies(), new Random(plan.seed() + i), counts);
         loads.add(load);
-        works.add((fs, world) -> load.share(sharing, fs, world));
+        works.add(
+            (fs, world) -> load.share(writeBack ? trees::step : sharing::step, options, fs, world));
       }
       // Half of the clients pack even a single small file.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);

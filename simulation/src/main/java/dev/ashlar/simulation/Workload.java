@@ -6,6 +6,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.PosixOptions;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
@@ -82,16 +83,21 @@ final class Workload {
     }
   }
 
+  /** One action of a workload on shared files. */
+  interface Step {
+    void run(PosixFileSystem posix, SimWorld world) throws AshlarException;
+  }
+
   /** Like {@link #run}, for a thread that only works on files shared with POSIX semantics. */
-  void share(SharingWorkload sharing, AshlarFileSystem fs, SimWorld world) {
-    PosixFileSystem posix = new PosixFileSystem(fs);
+  void share(Step step, PosixOptions options, AshlarFileSystem fs, SimWorld world) {
+    PosixFileSystem posix = new PosixFileSystem(fs, options);
     while (true) {
       busy = false;
       pause(world, random.nextInt(2_000_000_000));
       if (!paused) {
         busy = true;
         try {
-          sharing.step(posix, world);
+          step.run(posix, world);
         } catch (AshlarException e) {
           note(world, "share", e);
         }

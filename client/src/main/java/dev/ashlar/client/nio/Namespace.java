@@ -15,6 +15,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.CopyOption;
 import java.nio.file.DirectoryNotEmptyException;
@@ -147,14 +148,18 @@ final class Namespace {
       for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
         new UserView(target, false).write(xattr.getKey(), ByteBuffer.wrap(xattr.getValue()));
       }
-      AttrChange change =
-          AttrChange.NONE
-              .uid(attr.uid())
-              .gid(attr.gid())
-              .accessedNs(attr.accessedNs())
-              .modifiedNs(attr.modifiedNs());
-      new PosixView("posix", target, false)
-          .change(Lookup.isLink(attr) ? change : change.mode(attr.mode()));
+      copyAttributes(attr, new PosixView("posix", target, false));
+    }
+  }
+
+  /** As in the JDK, a caller who cannot set the owner still gets the times. */
+  private static void copyAttributes(Attr attr, PosixView target) throws IOException {
+    AttrChange times = AttrChange.NONE.accessedNs(attr.accessedNs()).modifiedNs(attr.modifiedNs());
+    AttrChange all = times.uid(attr.uid()).gid(attr.gid());
+    try {
+      target.change(Lookup.isLink(attr) ? all : all.mode(attr.mode()));
+    } catch (AccessDeniedException e) {
+      target.change(times);
     }
   }
 

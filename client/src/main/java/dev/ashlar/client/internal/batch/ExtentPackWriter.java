@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 public final class ExtentPackWriter implements PackWriter {
   private final ClientServices services;
   private @Nullable StagingFile staging;
+  private boolean useReserve;
 
   /** The policy that the files asked for, and the name whose directory decided if that is empty. */
   private String requestedPolicy = "";
@@ -31,6 +32,12 @@ public final class ExtentPackWriter implements PackWriter {
 
   public ExtentPackWriter(ClientServices services) {
     this.services = services;
+  }
+
+  /** Lets later packs use the capacity that is reserved for compaction. */
+  public void useReserve(boolean allowed) {
+    useReserve = allowed;
+    close();
   }
 
   @Override
@@ -79,7 +86,8 @@ public final class ExtentPackWriter implements PackWriter {
       requestedPolicy = first.policy();
       policySource = name;
       long directory = name == null ? 0 : Names.existingDirectory(services.masters(), name);
-      staging = StagingFile.create(services, directory, 0, requestedPolicy, true);
+      staging = StagingFile.create(services, directory, 0, requestedPolicy, !useReserve);
+      staging.allocator().useReserve(useReserve);
     }
     return staging;
   }

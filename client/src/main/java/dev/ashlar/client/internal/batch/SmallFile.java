@@ -21,6 +21,7 @@ public final class SmallFile {
   private enum State {
     WAITING,
     COMMITTING,
+    COMMITTED,
     WITHDRAWN
   }
 
@@ -51,9 +52,9 @@ public final class SmallFile {
     return new SmallFile(file, name, file.policy(), content, modifiedNs);
   }
 
-  /** The next version of a leased file. */
-  public static SmallFile leased(
-      CommitFiles.Leased file, String policy, ByteBuffer content, long modifiedNs) {
+  /** The next version of a leased file, or an operation of a delegation. */
+  public static SmallFile existing(
+      CommitFiles.Target file, String policy, ByteBuffer content, long modifiedNs) {
     return new SmallFile(file, null, policy, content, modifiedNs);
   }
 
@@ -113,6 +114,14 @@ public final class SmallFile {
     return state.compareAndSet(State.WAITING, State.WITHDRAWN);
   }
 
+  /**
+   * Whether the masters have applied it. An operation of a delegation has no attributes to tell
+   * that.
+   */
+  public boolean isCommitted() {
+    return state.get() == State.COMMITTED;
+  }
+
   /** Leaves the file to its caller, unless it has an outcome. */
   public void decline() {
     outcome.complete(Optional.empty());
@@ -121,6 +130,9 @@ public final class SmallFile {
   /** Adopts the masters' decision. A new file with another policy than its pack is declined. */
   public void settle(MasterReply.PackedOutcome decision) {
     ErrorReply refusal = decision.refusal();
+    if (refusal == null) {
+      state.set(State.COMMITTED);
+    }
     if (refusal == null || (isNew() && refusal.code() == ErrorCode.CONFLICT)) {
       outcome.complete(Optional.ofNullable(decision.attr()));
     } else {

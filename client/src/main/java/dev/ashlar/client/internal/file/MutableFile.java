@@ -95,11 +95,15 @@ public final class MutableFile implements WritableFile {
 
   /**
    * The modification time in the last journal record. Guarded by {@code commitLock}, like the next
-   * field.
+   * two fields.
    */
   private long journaledModifiedNs;
 
   private boolean commitScheduled;
+  private long freedSequence;
+
+  /** The attributes whose set-ID bits were last dealt with. Guarded by {@code writeLock}. */
+  private @Nullable Attr unprivileged;
 
   /** Set when the content is no longer known; nothing may be read or published after that. */
   private volatile @Nullable Throwable failure;
@@ -212,6 +216,10 @@ public final class MutableFile implements WritableFile {
     return failure != null;
   }
 
+  public long pendingBytes() {
+    return pending.bytes();
+  }
+
   int pendingEdits() {
     return pending.edits();
   }
@@ -288,6 +296,7 @@ public final class MutableFile implements WritableFile {
     checkUsable();
     int count = source.remaining();
     checkSize(offset, count);
+    clearSetId();
     while (source.hasRemaining()) {
       consolidate();
       int length = Math.min(source.remaining(), WRITE_UNIT_BYTES);
@@ -414,6 +423,7 @@ public final class MutableFile implements WritableFile {
   private long punch(long offset, long length) throws AshlarException {
     try (var _ = writeLock.lock()) {
       long end = Ranges.end(offset, length, pending.size());
+      clearSetId();
       if (!pending.hasRoom(0)) {
         flushBuffer(); // holes split the buffered runs, which count as edits only once flushed
       }
@@ -435,26 +445,44 @@ public final class MutableFile implements WritableFile {
 
   public void punchHoleNow(long offset, long length) throws AshlarException {
     try (var _ = commitLock.lock()) {
-      long end = punch(offset, length);
-      publisher.resolveDoubt();
-      if (hasJournal()) {
-        // This commit lacks the journaled changes. Asking for the attributes makes the leader fold
-        // them.
-        journal.stop();
-        publisher.reload(
-            services
-                .masters()
-                .query(new MasterRequest.GetAttr(lease.inode()), MasterReply.AttrReply.class)
-                .attr());
-      }
-      publisher.publishHole(offset, end);
+      publishHoles(List.of(new ByteRange(offset, Math.max(0, punch(offset, length) - offset))));
     }
+  }
+
+  /** Frees the space of the pending holes, when a full cluster refuses the other changes. */
+  public void publishHoles() throws AshlarException {
+    try (var _ = commitLock.lock(services.config().masterDeadline())) {
+      checkUsable();
+      List<PendingChanges.Change> holes =
+          pending.holesAfter(freedSequence, ExtentCommand.MAX_EDITS);
+      if (!holes.isEmpty()) {
+        publishHoles(
+            holes.stream().map(hole -> new ByteRange(hole.offset(), hole.length())).toList());
+        freedSequence = holes.getLast().sequence();
+      }
+    }
+  }
+
+  private void publishHoles(List<ByteRange> holes) throws AshlarException {
+    publisher.resolveDoubt();
+    if (hasJournal()) {
+      // This commit lacks the journaled changes. Asking for the attributes makes the leader fold
+      // them.
+      journal.stop();
+      publisher.reload(
+          services
+              .masters()
+              .query(new MasterRequest.GetAttr(lease.inode()), MasterReply.AttrReply.class)
+              .attr());
+    }
+    publisher.publishHoles(holes);
   }
 
   /** Sets the size without publishing it. */
   void resize(long size) throws AshlarException {
     checkSize(0, size);
     try (var _ = writeLock.lock()) {
+      clearSetId();
       var _ =
           change(
               size,
@@ -615,6 +643,7 @@ public final class MutableFile implements WritableFile {
       }
       long cloned = 0;
       if (length > 0) {
+        clearSetId();
         cloned =
             submitClone(
                 new ExtentCommand.CloneRange(
@@ -693,6 +722,14 @@ public final class MutableFile implements WritableFile {
       discardChanges();
     } finally {
       lease.close();
+    }
+  }
+
+  private void clearSetId() throws AshlarException {
+    Attr current = attr();
+    if (current != unprivileged) {
+      var _ = SetIdBits.clear(services, current);
+      unprivileged = current;
     }
   }
 

@@ -101,6 +101,20 @@ final class PendingChanges {
     return size;
   }
 
+  /** An upper bound on the bytes that are written and not yet published. */
+  synchronized long bytes() {
+    return liveBytes + open.usedBytes();
+  }
+
+  /** Up to {@code limit} of the holes that were made after a change, oldest first. */
+  synchronized List<Change> holesAfter(long earlier, int limit) {
+    return changes.toList().stream()
+        .filter(change -> change.flush() == null && change.sequence() > earlier)
+        .sorted(Comparator.comparingLong(Change::sequence))
+        .limit(limit)
+        .toList();
+  }
+
   /** Counts the changes so far. */
   synchronized long sequence() {
     return sequence;

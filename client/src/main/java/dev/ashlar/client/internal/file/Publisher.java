@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.file;
 
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.read.ByteRange;
 import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentCache;
@@ -264,7 +265,7 @@ final class Publisher implements AutoCloseable {
     CommitFiles.Leased target = lease.target(ExtentCommand.LATEST, release);
     SharedCommit commit =
         new SharedCommit(
-            snapshot, SmallFile.leased(target, policy.toString(), content, modifiedNs), release);
+            snapshot, SmallFile.existing(target, policy.toString(), content, modifiedNs), release);
     committer.submit(commit.file());
     shared = commit;
     return await(commit);
@@ -308,13 +309,18 @@ final class Publisher implements AutoCloseable {
     }
   }
 
-  /** Commits one hole and none of the pending changes. */
-  void publishHole(long from, long to) throws AshlarException {
-    long end = Math.min(to, attr.size());
-    if (from < end) {
-      PendingChanges.Change hole = new PendingChanges.Change(from, end, null, 0, publishedSequence);
+  /** Commits holes, and none of the pending changes. */
+  void publishHoles(List<ByteRange> ranges) throws AshlarException {
+    List<PendingChanges.Change> holes =
+        ranges.stream()
+            .filter(range -> range.length() > 0 && range.offset() < attr.size())
+            .map(range ->
+                new PendingChanges.Change(
+                    range.offset(), Math.min(range.end(), attr.size()), null, 0, publishedSequence))
+            .toList();
+    if (!holes.isEmpty()) {
       publish(
-          new PendingChanges.Snapshot(publishedSequence, attr.size(), List.of(hole), List.of()),
+          new PendingChanges.Snapshot(publishedSequence, attr.size(), holes, List.of()),
           services.world().wallNs(),
           null,
           false);

@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
@@ -68,8 +69,10 @@ final class FileHold {
   /**
    * Holds the file, and gives up any earlier write lease. With RECALL, waits until the reply has a
    * lease.
+   *
+   * @param freeing whether the caller will free space; see {@link PosixCommand.UrgeRecall}
    */
-  Opened request(LeaseWish wish) throws AshlarException {
+  Opened request(LeaseWish wish, boolean freeing) throws AshlarException {
     Duration limit = services.config().masterDeadline();
     long deadlineNs = services.world().nanoTime() + limit.toNanos();
     while (true) {
@@ -77,6 +80,10 @@ final class FileHold {
       usedEpoch = Math.max(usedEpoch, opened.epoch());
       if (opened.epoch() != 0 || wish != LeaseWish.RECALL) {
         return opened;
+      }
+      if (freeing && hold != null && services.level().atLeast(FeatureLevel.STEPWISE)) {
+        PosixCommand urge = new PosixCommand.UrgeRecall(hold, inode);
+        services.masters().submit(urge, MasterReply.Done.class);
       }
       if (services.world().nanoTime() - deadlineNs >= 0) {
         throw new AshlarException(

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** This client's holds on files. Delivers their recalls, and drops them in batches. Thread-safe. */
-final class HoldRegistry {
+public final class HoldRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(HoldRegistry.class);
 
   /** How long a dropped hold waits for another command to carry it. */
@@ -31,10 +31,10 @@ final class HoldRegistry {
   private static final long RETRY_MS = 200;
   private static final int MAX_DROPS_PER_COMMAND = 1_024;
 
-  /** Publishes the changes made under a write lease, and returns the lease. */
+  /** Publishes the changes made under a write lease or a delegation, and returns it. */
   @FunctionalInterface
-  interface RecallHandler {
-    void recall(long epoch) throws AshlarException;
+  public interface RecallHandler {
+    void recall(PosixReply.Recall recall) throws AshlarException;
   }
 
   private final ClientServices services;
@@ -46,13 +46,13 @@ final class HoldRegistry {
   private boolean listening;
   private boolean dropping;
 
-  HoldRegistry(ClientServices services, ClientLease lease) {
+  public HoldRegistry(ClientServices services, ClientLease lease) {
     this.services = services;
     this.lease = lease;
   }
 
   /** A new hold, which the caller must {@link #drop} even if its command fails. */
-  synchronized Hold create(long clientLease) {
+  public synchronized Hold create(long clientLease) {
     if (!listening) {
       services.world().startLight("ashlar-client-recalls", this::listen);
       listening = true;
@@ -62,12 +62,12 @@ final class HoldRegistry {
     return hold;
   }
 
-  synchronized void onRecall(Hold hold, RecallHandler handler) {
+  public synchronized void onRecall(Hold hold, RecallHandler handler) {
     handlers.put(hold, handler);
   }
 
   /** Has the masters end a hold and its write lease soon. */
-  synchronized void drop(Hold hold) {
+  public synchronized void drop(Hold hold) {
     handlers.remove(hold);
     dropped.add(hold);
     if (!dropping) {
@@ -144,7 +144,7 @@ final class HoldRegistry {
                   waitMs -> new PosixRequest.AwaitRecalls(clientLease, recalling(), waitMs),
                   PosixReply.Recalls.class)
               .recalls()
-              .forEach(recall -> dispatch(new Hold(clientLease, recall.hold()), recall.epoch()));
+              .forEach(recall -> dispatch(new Hold(clientLease, recall.hold()), recall));
         }
       } catch (AshlarException e) {
         failed(clientLease, e);
@@ -161,7 +161,8 @@ final class HoldRegistry {
     return recalling.stream().mapToLong(Long::longValue).toArray();
   }
 
-  private synchronized void dispatch(Hold hold, long epoch) {
+  private synchronized void dispatch(Hold hold, PosixReply.Recall recall) {
+    long epoch = recall.epoch();
     RecallHandler handler =
         handlers.getOrDefault(
             hold,
@@ -175,7 +176,7 @@ final class HoldRegistry {
             "ashlar-client-recall",
             () -> {
               try {
-                handler.recall(epoch);
+                handler.recall(recall);
               } catch (AshlarException e) {
                 backOff(e);
               } finally {

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /**
@@ -55,6 +56,7 @@ public final class LockManager {
     this.lease = lease;
     this.files = files;
     lease.onLoss(this::lost);
+    lease.onRevocation(inode -> lost(owned -> owned.key.inode() == inode));
   }
 
   /** Returns the fencing token, or empty if the range is still blocked after {@code waitNs}. */
@@ -252,10 +254,14 @@ public final class LockManager {
     }
   }
 
+  private void lost(long clientLease) {
+    lost(owned -> owned.clientLease == clientLease);
+  }
+
   /** Programs cannot be told that they lost a lock, so their I/O on the file must fail. */
-  private synchronized void lost(long clientLease) {
+  private synchronized void lost(Predicate<Owned> affected) {
     for (Owned owned : owners.values()) {
-      if (owned.clientLease == clientLease && !owned.ranges.isEmpty()) {
+      if (affected.test(owned) && !owned.ranges.isEmpty()) {
         owned.ranges = List.of();
         files
             .find(owned.key.inode())
@@ -265,7 +271,7 @@ public final class LockManager {
                         ErrorCode.LEASE_LOST,
                         "A lock on file "
                             + file.inode()
-                            + " was lost when the client's lease ended: open and lock the file again")));
+                            + " was lost when the client's lease expired: open and lock the file again")));
       }
     }
     owners.values().removeIf(owned -> owned.queued == 0 && owned.ranges.isEmpty());

@@ -6,6 +6,8 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
@@ -13,6 +15,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.SecurityRequest;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -33,6 +36,8 @@ public final class OpenFileTable {
   private final ClientLease lease;
   private final HoldRegistry holds;
   private final SmallFileCommitter smallFiles;
+  private final boolean restricted;
+  private final UnreportedLosses losses = new UnreportedLosses();
   private final Map<Long, Used> files = new LinkedHashMap<>();
 
   /** The final attributes of closed files, for answers that their last commit overtook. */
@@ -41,17 +46,28 @@ public final class OpenFileTable {
   /** The files that may have a journal. */
   private final Set<SharedFile> journaling = new LinkedHashSet<>();
 
-  public OpenFileTable(ClientServices services, ClientLease lease, SmallFileCommitter smallFiles) {
+  /**
+   * @param restricted whether the masters check this client's permissions
+   */
+  public OpenFileTable(
+      ClientServices services,
+      ClientLease lease,
+      HoldRegistry holds,
+      SmallFileCommitter smallFiles,
+      boolean restricted) {
+    this.restricted = restricted;
     this.services = services;
     this.lease = lease;
-    this.holds = new HoldRegistry(services, lease);
+    this.holds = holds;
     this.smallFiles = smallFiles;
   }
 
   private synchronized SharedFile use(long inode) {
     Used used = files.get(inode);
     SharedFile file =
-        used == null ? new SharedFile(services, lease, holds, smallFiles, inode) : used.file;
+        used == null
+            ? new SharedFile(services, lease, holds, smallFiles, losses, inode)
+            : used.file;
     files.put(inode, new Used(file, used == null ? 1 : used.users + 1));
     return file;
   }
@@ -89,30 +105,59 @@ public final class OpenFileTable {
     return files.isEmpty();
   }
 
-  public SharedFile.Handle open(long inode, boolean writable) throws AshlarException {
+  public SharedHandle open(long inode, boolean writable) throws AshlarException {
     lease.checkOpen();
     SharedFile file = use(inode);
     try {
-      return writable ? file.openForWriting() : file.openForReading();
+      if (restricted && services.level().atLeast(FeatureLevel.STEPWISE)) {
+        recordRights(file, writable);
+      }
+      return writable ? file.openForWriting(restricted) : file.openForReading();
     } catch (Throwable e) {
       release(file);
       throw e;
     }
   }
 
-  /** Creates a file, which must not exist, and opens it for writing. */
-  public SharedFile.Handle create(Command.Mknod node) throws AshlarException {
-    return lease.call(clientLease -> create(node, holds.create(clientLease)));
+  /** The rights of a hold outlast a chmod, but must not admit another handle. */
+  private void recordRights(SharedFile file, boolean writable) throws AshlarException {
+    if (file.isHeld()) {
+      int rights = writable ? SecurityRequest.CheckAccess.WRITE : SecurityRequest.CheckAccess.READ;
+      services
+          .masters()
+          .query(new SecurityRequest.CheckAccess(file.inode(), rights), MasterReply.Done.class);
+    } else if (!writable) {
+      try {
+        file.retain();
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.PERMISSION) {
+          throw e;
+        }
+        // A read-only cluster grants no holds. The read checks the permission itself.
+      }
+    }
   }
 
-  private SharedFile.Handle create(Command.Mknod node, PosixCommand.Hold hold)
+  /**
+   * Creates a file, which must not exist, and opens it for writing.
+   *
+   * @param named false to ignore the name in {@code node}
+   */
+  public SharedHandle create(Command.Mknod node, boolean named) throws AshlarException {
+    return lease.call(clientLease -> create(node, named, holds.create(clientLease)));
+  }
+
+  private SharedHandle create(Command.Mknod node, boolean named, PosixCommand.Hold hold)
       throws AshlarException {
     Opened opened;
     try {
       opened =
           holds.submit(
               hold.clientLease(),
-              dropped -> new PosixCommand.CreateHeld(hold, node, dropped),
+              dropped ->
+                  named
+                      ? new PosixCommand.CreateHeld(hold, node, dropped)
+                      : new PosixCommand.CreateUnnamed(hold, node, dropped),
               Opened.class);
     } catch (Throwable e) {
       holds.drop(hold);
@@ -129,15 +174,15 @@ public final class OpenFileTable {
   }
 
   /** Closes a handle, on another thread if it is writable, so that an interrupt loses no data. */
-  public void close(SharedFile.Handle handle) throws AshlarException {
+  public void close(SharedHandle handle) throws AshlarException {
     Waits.await(services.world(), startClose(handle, false));
   }
 
-  public void closeInBackground(SharedFile.Handle handle) {
+  public void closeInBackground(SharedHandle handle) {
     var _ = startClose(handle, true);
   }
 
-  private CompletableFuture<Boolean> startClose(SharedFile.Handle handle, boolean lazily) {
+  private CompletableFuture<Boolean> startClose(SharedHandle handle, boolean lazily) {
     SharedFile file = handle.file();
     if (!handle.writable()) {
       file.detach(handle);
@@ -193,7 +238,7 @@ public final class OpenFileTable {
     }
   }
 
-  public void force(SharedFile.Handle handle) throws AshlarException {
+  public void force(SharedHandle handle) throws AshlarException {
     SharedFile file = handle.file();
     file.force(handle);
     if (file.hasJournal()) {
@@ -204,22 +249,30 @@ public final class OpenFileTable {
   }
 
   /**
-   * Looks a name up without interrupting this client's journals; pass the result to {@link
-   * #current}.
+   * A lookup that does not interrupt this client's journals. Pass its result to {@link #current}.
    */
-  public Attr lookup(long parent, String name) throws AshlarException {
-    long[] own;
-    synchronized (this) {
-      journaling.removeIf(file -> !file.hasJournal());
-      own = journaling.stream().mapToLong(SharedFile::inode).toArray();
-    }
+  public synchronized MasterRequest lookupQuery(long parent, String name) {
+    journaling.removeIf(file -> !file.hasJournal());
     MasterRequest.Lookup query = new MasterRequest.Lookup(parent, name);
-    return services
-        .masters()
-        .query(
-            own.length == 0 ? query : new CommittedRequest.CommittedLookup(query, own),
-            MasterReply.AttrReply.class)
-        .attr();
+    return journaling.isEmpty()
+        ? query
+        : new CommittedRequest.CommittedLookup(
+            query, journaling.stream().mapToLong(SharedFile::inode).toArray());
+  }
+
+  /** The bytes of a file's unpublished writes. */
+  public long pendingBytes(long inode) {
+    return find(inode).map(SharedFile::pendingBytes).orElse(0L);
+  }
+
+  /** Changes the attributes of a file that is open here and that another client has deleted. */
+  public Optional<Attr> setIfDeleted(Command.SetAttr change) throws AshlarException {
+    SharedFile file = find(change.inode()).orElse(null);
+    if (file == null) {
+      return Optional.empty();
+    }
+    var _ = file.refresh();
+    return file.published().setIfDeleted(change) ? Optional.of(file.attr()) : Optional.empty();
   }
 
   public void invalidate(long inode) {

@@ -6,9 +6,15 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.NodeRequest;
+import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,27 +78,57 @@ final class PublishedView {
     }
   }
 
-  /** A file that was deleted without a hold stays readable at its pinned version. */
-  private synchronized void keepIfDeleted(AshlarException e) throws AshlarException {
-    if (e.code() != ErrorCode.NOT_FOUND || reader == null || attr == null) {
-      throw e;
+  /** A file that was deleted without a hold stays readable, because its pin delays the purge. */
+  private void keepIfDeleted(AshlarException e) throws AshlarException {
+    Attr pinned;
+    synchronized (this) {
+      if (e.code() != ErrorCode.NOT_FOUND || reader == null || attr == null) {
+        throw e;
+      }
+      if (deleted) {
+        return;
+      }
+      pinned = hasNewestVersion() ? attr : reader.attr();
     }
-    Attr a = attr.version() == reader.attr().version() ? attr : reader.attr();
-    attr =
-        new Attr(
-            inode,
-            a.type(),
-            a.mode(),
-            a.uid(),
-            a.gid(),
-            0,
-            a.size(),
-            a.version(),
-            a.accessedNs(),
-            a.modifiedNs(),
-            a.changedNs(),
-            a.policy());
-    deleted = true;
+    Attr last = lastAttr().orElse(pinned);
+    if (last.version() != pinned.version()) {
+      install(CommittedFile.openDeleted(services, last));
+    }
+    synchronized (this) {
+      attr = Attrs.links(last, 0, last.changedNs());
+      deleted = true;
+    }
+  }
+
+  /**
+   * Empty if the file had no content, the masters are too old, or the credentials are restricted.
+   */
+  private Optional<Attr> lastAttr() throws AshlarException {
+    try {
+      return services.level().atLeast(FeatureLevel.STEPWISE)
+          ? Optional.of(
+              services
+                  .masters()
+                  .query(new NodeRequest.GetDeleted(inode), MasterReply.AttrReply.class)
+                  .attr())
+          : Optional.empty();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Changes the attributes of a deleted file, which exist only here. Returns false for any other
+   * file.
+   */
+  synchronized boolean setIfDeleted(Command.SetAttr change) {
+    if (deleted) {
+      attr = Attrs.set(Objects.requireNonNull(attr), change, services.world().wallNs());
+    }
+    return deleted;
   }
 
   /** A reader of a recent version. It is closed when it is replaced; see {@link #isCurrent}. */

@@ -13,11 +13,13 @@ import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
+import dev.ashlar.protocol.message.PosixReply;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
@@ -52,44 +54,17 @@ public final class SharedFile {
     T on(F file) throws AshlarException;
   }
 
-  /** One user of the file. */
-  public static final class Handle {
-    private final SharedFile file;
-    private final boolean writable;
-    private volatile @Nullable AshlarException failure;
-
-    private Handle(SharedFile file, boolean writable) {
-      this.file = file;
-      this.writable = writable;
-    }
-
-    public SharedFile file() {
-      return file;
-    }
-
-    public boolean writable() {
-      return writable;
-    }
-
-    private void check() throws AshlarException {
-      var _ = file.clientLease.current(); // fences this handle if a lock was lost
-      AshlarException cause = failure;
-      if (cause != null) {
-        throw new AshlarException(cause.code(), cause.getMessage(), cause);
-      }
-    }
-  }
-
   private record Writing(MutableFile file, Lease lease, long trustedUntilNs) {}
 
   private final ClientServices services;
   private final ClientLease clientLease;
   private final SmallFileCommitter smallFiles;
+  private final UnreportedLosses losses;
   private final long inode;
   private final PublishedView published;
   private final FileHold hold;
   private final Mutex gate;
-  private final Set<Handle> handles = ConcurrentHashMap.newKeySet();
+  private final Set<SharedHandle> handles = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean writeBackScheduled = new AtomicBoolean();
   private volatile @Nullable Writing writing;
   private volatile long modifiedNs;
@@ -103,7 +78,9 @@ public final class SharedFile {
       ClientLease clientLease,
       HoldRegistry holds,
       SmallFileCommitter smallFiles,
+      UnreportedLosses losses,
       long inode) {
+    this.losses = losses;
     this.services = services;
     this.clientLease = clientLease;
     this.smallFiles = smallFiles;
@@ -119,6 +96,14 @@ public final class SharedFile {
 
   PublishedView published() {
     return published;
+  }
+
+  private void check(SharedHandle handle) throws AshlarException {
+    var _ = clientLease.current(); // fences the handle if a lock was lost
+    if (handle.writable() && handle.hasFailed()) {
+      losses.reported(inode);
+    }
+    handle.check();
   }
 
   private Mutex.Held enter() throws AshlarException {
@@ -137,9 +122,9 @@ public final class SharedFile {
         .multipliedBy(4);
   }
 
-  Handle openForReading() throws AshlarException {
+  SharedHandle openForReading() throws AshlarException {
     var _ = clientLease.current(); // an earlier loss must not fence the new handle
-    Handle handle = new Handle(this, false);
+    SharedHandle handle = new SharedHandle(this, false);
     published.invalidate();
     handles.add(handle); // first, so that a closing writer leaves its hold
     try {
@@ -151,13 +136,16 @@ public final class SharedFile {
     return handle;
   }
 
-  Handle openForWriting() throws AshlarException {
+  /**
+   * @param checked whether the masters must check the permission even if the file is held
+   */
+  SharedHandle openForWriting(boolean checked) throws AshlarException {
     try (var _ = enter()) {
       if (confirmedWriter() == null) {
-        if (hold.isHeld()) {
+        if (hold.isHeld() && !checked) {
           published.refresh();
         } else {
-          request(LeaseWish.IF_FREE);
+          request(LeaseWish.IF_FREE, false);
         }
       }
       return addWriter();
@@ -165,7 +153,7 @@ public final class SharedFile {
   }
 
   /** Opens a file that was just created. No other thread may know this object yet. */
-  Handle adopt(PosixCommand.Hold created, Opened opened) throws AshlarException {
+  SharedHandle adopt(PosixCommand.Hold created, Opened opened) throws AshlarException {
     try (var _ = enter()) {
       hold.adopt(created, opened.epoch());
       install(opened, TRUSTED_NS);
@@ -173,10 +161,14 @@ public final class SharedFile {
     }
   }
 
-  private Handle addWriter() {
-    Handle handle = new Handle(this, true);
+  private SharedHandle addWriter() {
+    SharedHandle handle = new SharedHandle(this, true);
     handles.add(handle);
     return handle;
+  }
+
+  boolean isHeld() {
+    return hold.isHeld();
   }
 
   /** Makes the file survive the removal of its last name. */
@@ -184,16 +176,16 @@ public final class SharedFile {
     if (!hold.isHeld()) {
       try (var _ = enter()) {
         if (confirmedWriter() == null) {
-          request(LeaseWish.NONE);
+          request(LeaseWish.NONE, false);
         }
       }
     }
   }
 
-  private void request(LeaseWish wish) throws AshlarException {
+  private void request(LeaseWish wish, boolean freeing) throws AshlarException {
     long trustedNs = requestUnanswered ? 0 : TRUSTED_NS;
     requestUnanswered = true;
-    Opened opened = hold.request(wish);
+    Opened opened = hold.request(wish, freeing);
     requestUnanswered = trustedNs == 0 && opened.epoch() == 0;
     install(opened, trustedNs);
   }
@@ -246,21 +238,25 @@ public final class SharedFile {
     boolean dirty = w != null && w.file.isDirty(); // first: a commit may end meanwhile
     Attr known = Objects.requireNonNull(published.attr());
     Attr a = w == null ? known : PublishedView.newer(w.file.attr(), known);
-    return w == null || !dirty
-        ? a
-        : new Attr(
-            inode,
-            a.type(),
-            a.mode(),
-            a.uid(),
-            a.gid(),
-            a.links(),
-            w.file.size(),
-            a.version(),
-            a.accessedNs(),
-            modifiedNs,
-            Math.max(a.changedNs(), modifiedNs),
-            a.policy());
+    if (w == null || !dirty) {
+      return a;
+    }
+    // The masters give journaled writes the same ctime.
+    long changedNs =
+        modifiedNs == a.modifiedNs() ? a.changedNs() : Math.max(a.changedNs() + 1, modifiedNs);
+    return Attrs.content(a, w.file.size(), a.version(), modifiedNs, changedNs);
+  }
+
+  /** Whether there are unpublished changes. */
+  public boolean isDirty() {
+    Writing w = writing;
+    return w != null && w.file.isDirty();
+  }
+
+  /** The bytes of unpublished writes. */
+  long pendingBytes() {
+    Writing w = writing;
+    return w == null ? 0 : w.file.pendingBytes();
   }
 
   /** Whether {@link #attr} adds journaled changes, so that the masters need not fold them. */
@@ -276,9 +272,10 @@ public final class SharedFile {
   }
 
   /** Runs an operation that changes nothing, possibly more than once. */
-  public <T> T read(Handle handle, Operation<ReadableFile, T> operation) throws AshlarException {
+  public <T> T read(SharedHandle handle, Operation<ReadableFile, T> operation)
+      throws AshlarException {
     while (true) {
-      handle.check();
+      check(handle);
       Writing w = writing;
       if (w != null) {
         try {
@@ -304,18 +301,23 @@ public final class SharedFile {
     }
   }
 
-  /** Runs a change under the write lease. */
-  public <T> T change(Handle handle, Operation<MutableFile, T> operation) throws AshlarException {
-    if (!handle.writable) {
+  /**
+   * Runs a change under the write lease.
+   *
+   * @param freeing whether it frees space, and so must get the lease even on a full cluster
+   */
+  public <T> T change(SharedHandle handle, boolean freeing, Operation<MutableFile, T> operation)
+      throws AshlarException {
+    if (!handle.writable()) {
       throw new AshlarException(
           ErrorCode.PERMISSION, "file " + inode + " is open for reading only: open it for writing");
     }
     try (var _ = enter()) {
       while (true) {
         Writing w = confirmedWriter();
-        handle.check();
+        check(handle);
         if (w == null) {
-          request(LeaseWish.RECALL);
+          request(LeaseWish.RECALL, freeing);
           continue;
         }
         try {
@@ -356,18 +358,32 @@ public final class SharedFile {
     scheduleWriteBack();
   }
 
-  public void sync(Handle handle) throws AshlarException {
+  public void sync(SharedHandle handle) throws AshlarException {
+    check(handle);
+    publish();
+    check(handle);
+    if (handle.writable()) {
+      handle.reportLoss(true);
+    }
+  }
+
+  /**
+   * Like {@link #sync}, for close(2). Programs often ignore its error, so the next fsync repeats
+   * it.
+   */
+  public void flush(SharedHandle handle) throws AshlarException {
     handle.check();
     publish();
     handle.check();
+    handle.reportLoss(false);
   }
 
   /**
    * Like {@link #sync}, through the journal if possible. The write-back publishes the changes
    * later.
    */
-  public void force(Handle handle) throws AshlarException {
-    handle.check();
+  public void force(SharedHandle handle) throws AshlarException {
+    check(handle);
     Writing w = writing;
     if (w != null && w.file.hasUnsyncedChanges()) {
       try {
@@ -379,7 +395,14 @@ public final class SharedFile {
         }
       }
     }
-    handle.check();
+    check(handle);
+    try {
+      handle.reportLoss(true);
+    } catch (AshlarException e) {
+      losses.reported(inode);
+      throw e;
+    }
+    losses.report(inode);
   }
 
   /** Publishes the changes so far. */
@@ -389,6 +412,9 @@ public final class SharedFile {
       try {
         var _ = w.file.fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
+        if (e.code() == ErrorCode.NO_SPACE && w.equals(writing)) {
+          w.file.publishHoles();
+        }
         rethrowUnlessRetired(w, e);
         if (w.file.hasUnsyncedChanges()) {
           throw changesLost(e);
@@ -439,12 +465,19 @@ public final class SharedFile {
 
   private void abandon(Writing w, AshlarException cause) {
     if (w.file.hasUnsyncedChanges()) {
-      AshlarException failure = changesLost(cause);
-      LOG.warn("{}", failure.getMessage());
-      handles.stream().filter(Handle::writable).forEach(handle -> handle.failure = failure);
+      AshlarException failure = noteLoss(cause);
+      handles.stream().filter(SharedHandle::writable).forEach(handle -> handle.fail(failure));
     }
     retire(w);
     w.lease.closeInBackground();
+  }
+
+  private AshlarException noteLoss(AshlarException cause) {
+    AshlarException loss = changesLost(cause);
+    LOG.warn("{}", loss.getMessage());
+    handles.forEach(handle -> handle.noteLoss(loss));
+    losses.add(inode, loss);
+    return loss;
   }
 
   private AshlarException changesLost(AshlarException cause) {
@@ -460,7 +493,7 @@ public final class SharedFile {
 
   /** Fails every handle that is open now. */
   void fence(AshlarException failure) {
-    handles.forEach(handle -> handle.failure = failure);
+    handles.forEach(handle -> handle.fail(failure));
   }
 
   private void retire(Writing w) {
@@ -470,15 +503,21 @@ public final class SharedFile {
     w.file.discardChanges();
   }
 
-  private void recall(long epoch) throws AshlarException {
+  private void recall(PosixReply.Recall recall) throws AshlarException {
+    long epoch = recall.epoch();
     try (var _ = gate.lock(queueLimit())) {
       Writing w = writing;
       if (w != null && w.lease.epoch() == epoch) {
         try {
           var _ = w.file.fsync(queueLimit());
         } catch (AshlarException e) {
-          var _ = abandonIfUnusable(w, e);
-          throw e;
+          if (!recall.urgent() || e.code() != ErrorCode.NO_SPACE) {
+            var _ = abandonIfUnusable(w, e);
+            throw e;
+          }
+          if (w.file.hasUnsyncedChanges()) {
+            var _ = noteLoss(e);
+          }
         }
         retire(w);
         w.lease.releasedByCommit();
@@ -487,23 +526,24 @@ public final class SharedFile {
     }
   }
 
-  void detach(Handle handle) {
+  void detach(SharedHandle handle) {
     handles.remove(handle);
-    handle.failure = ReadableFile.released(inode);
+    handle.fail(ReadableFile.released(inode));
   }
 
   /** Publishes the changes. With {@code lazily}, the write lease may be returned a moment later. */
-  void closeWritable(Handle handle, boolean lazily) throws AshlarException {
+  void closeWritable(SharedHandle handle, boolean lazily) throws AshlarException {
     leave(handle, lazily);
-    if (!shutDownCleanly) {
-      handle.check();
+    if (!shutDownCleanly && !lazily) {
+      check(handle);
+      handle.reportLoss(true);
     }
   }
 
   void shutDown() throws AshlarException {
     try (var _ = gate.lock(queueLimit())) {
       Writing w = writing;
-      boolean intact = handles.stream().allMatch(handle -> handle.failure == null);
+      boolean intact = handles.stream().allMatch(handle -> !handle.hasFailed());
       fence(ReadableFile.released(inode));
       if (w != null) {
         try {
@@ -521,14 +561,14 @@ public final class SharedFile {
     }
   }
 
-  private void leave(Handle handle, boolean lazily) throws AshlarException {
+  private void leave(SharedHandle handle, boolean lazily) throws AshlarException {
     try (var _ = gate.lock(queueLimit())) {
       handles.remove(handle);
       Writing w = writing;
       if (w == null) {
         return;
       }
-      boolean last = handles.stream().noneMatch(Handle::writable);
+      boolean last = handles.stream().noneMatch(SharedHandle::writable);
       try {
         if (last) {
           finish(w, lazily);

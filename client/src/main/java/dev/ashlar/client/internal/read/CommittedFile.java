@@ -40,7 +40,21 @@ public final class CommittedFile implements ReadableFile {
 
   /** Pins the current version now. */
   public static CommittedFile open(ClientServices services, long inode) throws AshlarException {
-    StripedReader reader = StripedReader.open(services, "file " + inode, inode);
+    return of(services, StripedReader.open(services, "file " + inode, inode));
+  }
+
+  /** Pins the last version of a deleted file. The caller has pinned an earlier one. */
+  public static CommittedFile openDeleted(ClientServices services, Attr last)
+      throws AshlarException {
+    StripedReader.Pages pages =
+        (offset, limit) ->
+            ExtentPage.pinned(services.masters(), last.inode(), last.version(), offset, limit);
+    ExtentPage first =
+        new ExtentPage(last, last.version(), pages.fetch(0, ExtentPage.SMALL).extents());
+    return of(services, new StripedReader(services, "file " + last.inode(), first, pages));
+  }
+
+  private static CommittedFile of(ClientServices services, StripedReader reader) {
     CommittedFile file = new CommittedFile(services, reader.attr());
     file.current = new Shared(reader);
     return file;

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.read;
 
+import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -29,6 +30,7 @@ public final class StripedReader implements AutoCloseable {
   private final Pages pages;
   private final ExtentRequest.Pin pin;
   private final ReentrantLock sequential = new ReentrantLock();
+  private final BufferPool.Evictable idleStream = this::tryDropStream;
   private @Nullable ContentStream stream;
   private long expectedNext;
   private volatile boolean closed;
@@ -166,6 +168,7 @@ public final class StripedReader implements AutoCloseable {
     if (!sequential.tryLock()) {
       return false;
     }
+    services.readAhead().removeIdle(idleStream);
     boolean keepStream = false;
     try {
       checkRange(offset); // a stream opened after close would never be released
@@ -180,7 +183,9 @@ public final class StripedReader implements AutoCloseable {
       }
       return continues;
     } finally {
-      if (!keepStream) {
+      if (keepStream) {
+        services.readAhead().addIdle(idleStream);
+      } else {
         dropStream();
       }
       sequential.unlock();
@@ -231,8 +236,21 @@ public final class StripedReader implements AutoCloseable {
     }
   }
 
+  private boolean tryDropStream() {
+    if (!sequential.tryLock()) {
+      return false;
+    }
+    try {
+      dropStream();
+      return true;
+    } finally {
+      sequential.unlock();
+    }
+  }
+
   private void dropStream() {
     if (stream != null) {
+      services.readAhead().removeIdle(idleStream);
       stream.close();
       stream = null;
     }

@@ -2,14 +2,19 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
@@ -23,6 +28,7 @@ import org.slf4j.LoggerFactory;
 public final class ClientLease implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ClientLease.class);
   private static final long MAX_POLL_MS = 1_000;
+  private static final int MAX_ATTEMPTS = 4;
   private static final Duration CLOSE_WAIT = Duration.ofSeconds(2);
 
   /** Further polls wait here instead, so that they cannot fill the connection to the leader. */
@@ -36,12 +42,19 @@ public final class ClientLease implements AutoCloseable {
 
   private final ClientServices services;
   private final Mutex opening;
+  private final Duration grace;
+  private final List<LongConsumer> revocationListeners = new CopyOnWriteArrayList<>();
   private final List<LongConsumer> lossListeners = new ArrayList<>();
   private final Semaphore pollSlots = new Semaphore(MAX_PARKED_POLLS);
   private long epoch;
+  private CompletableFuture<Boolean> resuming = CompletableFuture.completedFuture(true);
   private volatile boolean closed;
 
-  public ClientLease(ClientServices services) {
+  /**
+   * @param grace see {@link PosixCommand.OpenClientLeaseWithGrace}; zero for none
+   */
+  public ClientLease(ClientServices services, Duration grace) {
+    this.grace = grace;
     this.services = services;
     this.opening = new Mutex(services.world());
   }
@@ -49,6 +62,62 @@ public final class ClientLease implements AutoCloseable {
   /** The listener runs under this object's monitor, before anybody gets the next lease. */
   public synchronized void onLoss(LongConsumer listener) {
     lossListeners.add(listener);
+  }
+
+  /**
+   * The listener gets each inode whose locks or delegation were revoked, before any call succeeds
+   * again.
+   */
+  public void onRevocation(LongConsumer listener) {
+    revocationListeners.add(listener);
+  }
+
+  /** Returns once this client knows of every loss and revocation that is over a few seconds old. */
+  public void confirm() throws AshlarException {
+    long lease = current();
+    if (lease != 0 && !services.keepAlive().isFresh(lease)) {
+      services.keepAlive().renewLease(lease);
+      awaitResumption();
+      var _ = current();
+    }
+  }
+
+  private synchronized void startResumption(long lease) {
+    if (resuming.isDone()) {
+      resuming = Detached.start(services.world(), "ashlar-client-resume", () -> resume(lease));
+    }
+  }
+
+  private void resume(long lease) {
+    try {
+      long[] revoked;
+      do {
+        revoked =
+            services
+                .masters()
+                .submitUntilDecided(
+                    new PosixCommand.ResumeClientLease(lease), PosixReply.Resumed.class)
+                .revoked();
+        Arrays.stream(revoked)
+            .forEach(inode -> revocationListeners.forEach(listener -> listener.accept(inode)));
+      } while (revoked.length > 0);
+    } catch (AshlarException e) {
+      LOG.debug("Client lease {} cannot be resumed: {}", lease, e.getMessage());
+      lost(lease);
+    }
+  }
+
+  private void awaitResumption() throws AshlarException {
+    CompletableFuture<Boolean> running;
+    synchronized (this) {
+      running = resuming;
+    }
+    var _ =
+        Detached.await(
+            services.world(),
+            running,
+            services.config().masterDeadline(),
+            "Resuming the client's lease");
   }
 
   /** The epoch, or 0 if there is no lease. Notices a loss, but sends nothing. */
@@ -67,21 +136,32 @@ public final class ClientLease implements AutoCloseable {
     }
   }
 
-  /** Runs a call, and once more under a new lease if the first turns out to have ended. */
+  /** Runs a call, and again if the lease turns out to have lapsed or ended. */
   public <T> T call(Call<T> call) throws AshlarException {
+    boolean replaced = false;
     for (int attempt = 1; ; attempt++) {
       long lease = acquire();
+      T result;
       try {
-        return call.run(lease);
+        result = call.run(lease);
       } catch (AshlarException e) {
+        if (e.code() == ErrorCode.STALE_EPOCH && attempt < MAX_ATTEMPTS) {
+          startResumption(lease);
+          awaitResumption();
+          continue;
+        }
         if (e.code() != ErrorCode.LEASE_LOST && e.code() != ErrorCode.SESSION_EXPIRED) {
           throw e;
         }
         lost(lease);
-        if (attempt == 2) {
+        if (replaced) {
           throw e;
         }
+        replaced = true;
+        continue;
       }
+      awaitResumption(); // its reply may be behind this call's
+      return result;
     }
   }
 
@@ -96,17 +176,20 @@ public final class ClientLease implements AutoCloseable {
       lease = current();
       return lease != 0
           ? lease
-          : adopt(
-              services
-                  .masters()
-                  .submit(new PosixCommand.OpenClientLease(), PosixReply.Granted.class)
-                  .token());
+          : adopt(services.masters().submit(openCommand(), PosixReply.Granted.class).token());
     }
+  }
+
+  private Command openCommand() throws AshlarException {
+    return grace.toSeconds() > 0 && services.level().atLeast(FeatureLevel.STEPWISE)
+        ? new PosixCommand.OpenClientLeaseWithGrace((int) grace.toSeconds())
+        : new PosixCommand.OpenClientLease();
   }
 
   private synchronized long adopt(long granted) throws AshlarException {
     checkOpen();
     services.keepAlive().holdLease(granted);
+    services.keepAlive().onLapse(granted, () -> startResumption(granted));
     epoch = granted;
     return granted;
   }

@@ -16,6 +16,8 @@ public final class Detached {
     void run() throws AshlarException;
   }
 
+  private static final long STEP_NS = 5_000_000_000L;
+
   private Detached() {}
 
   public static CompletableFuture<Boolean> start(World world, String name, Job job) {
@@ -38,7 +40,7 @@ public final class Detached {
       World world, CompletableFuture<T> result, Duration limit, String operation)
       throws AshlarException {
     try {
-      return world.await(result, limit.toNanos());
+      return awaitInSteps(world, result, limit.toNanos());
     } catch (ExecutionException e) {
       AshlarException cause = Transport.asAshlar(Objects.requireNonNullElse(e.getCause(), e));
       throw new AshlarException(cause.code(), cause.getMessage(), e);
@@ -53,6 +55,20 @@ public final class Detached {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AshlarException(ErrorCode.TIMEOUT, operation + " was interrupted", e);
+    }
+  }
+
+  /** A pause of this process, however long, uses up only one step of the limit. */
+  private static <T> T awaitInSteps(World world, CompletableFuture<T> result, long limitNs)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    for (long leftNs = limitNs; ; leftNs -= STEP_NS) {
+      try {
+        return world.await(result, Math.min(leftNs, STEP_NS));
+      } catch (TimeoutException e) {
+        if (leftNs <= STEP_NS) {
+          throw e;
+        }
+      }
     }
   }
 }

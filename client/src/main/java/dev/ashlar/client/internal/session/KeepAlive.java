@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,10 @@ public final class KeepAlive implements AutoCloseable {
   /** The number of readers with each pin. */
   private final Map<Pin, Integer> pins = new LinkedHashMap<>();
 
+  /** By client lease: what to do when the masters report it as lapsed. */
+  private final Map<Long, Runnable> onLapse = new HashMap<>();
+
+  private @Nullable Long allRenewedNs;
   private World.@Nullable Running thread;
   private boolean closed;
 
@@ -53,7 +58,12 @@ public final class KeepAlive implements AutoCloseable {
     leases.add(epoch);
   }
 
+  synchronized void onLapse(long epoch, Runnable action) {
+    onLapse.put(epoch, action);
+  }
+
   synchronized void dropLease(long epoch) {
+    onLapse.remove(epoch);
     leases.remove(epoch);
     lost.remove(epoch);
     renewedNs.remove(epoch);
@@ -66,12 +76,23 @@ public final class KeepAlive implements AutoCloseable {
 
   /** Whether the lease was renewed on schedule. */
   synchronized boolean isFresh(long epoch) {
-    Long renewed = renewedNs.get(epoch);
-    return renewed != null && world.nanoTime() - renewed < interval.toNanos() * 4 / 3;
+    return isRecent(renewedNs.get(epoch));
   }
 
+  private boolean isRecent(@Nullable Long timeNs) {
+    return timeNs != null && world.nanoTime() - timeNs < interval.toNanos() * 4 / 3;
+  }
+
+  /** After a pause it renews all leases, because the masters end those that a live client omits. */
   void renewLease(long epoch) throws AshlarException {
-    renew(new long[] {epoch}, List.of());
+    long[] epochs;
+    synchronized (this) {
+      epochs =
+          isRecent(allRenewedNs)
+              ? new long[] {epoch}
+              : leases.stream().mapToLong(Long::longValue).toArray();
+    }
+    renew(epochs, List.of());
   }
 
   public synchronized void pin(Pin pin) {
@@ -133,10 +154,21 @@ public final class KeepAlive implements AutoCloseable {
     MasterReply.Alive alive =
         masters.query(
             new ExtentRequest.Renew(masters.clientId(), epochs, held), MasterReply.Alive.class);
+    List<Runnable> resumptions;
     synchronized (this) {
       Arrays.stream(alive.lost()).filter(leases::contains).forEach(lost::add);
-      Arrays.stream(epochs).filter(leases::contains).forEach(epoch -> renewedNs.put(epoch, sentNs));
+      resumptions =
+          Arrays.stream(alive.lapsed()).mapToObj(onLapse::get).filter(Objects::nonNull).toList();
+      if (resumptions.isEmpty()) { // otherwise another client can still take any of them
+        Arrays.stream(epochs)
+            .filter(leases::contains)
+            .forEach(epoch -> renewedNs.put(epoch, sentNs));
+        if (epochs.length >= leases.size()) {
+          allRenewedNs = sentNs;
+        }
+      }
     }
+    resumptions.forEach(Runnable::run);
   }
 
   @Override

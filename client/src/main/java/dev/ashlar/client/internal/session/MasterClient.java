@@ -9,6 +9,8 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.FailoverWatch;
 import dev.ashlar.protocol.rpc.LeaderFinder;
@@ -36,6 +38,8 @@ public final class MasterClient implements AutoCloseable {
   /** How long {@link #close} tries to end the session, which otherwise expires. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
+  private static final Duration PAUSE_MARGIN = Duration.ofSeconds(5);
+
   private final World world;
   private final Transport transport;
   private final LeaderFinder finder;
@@ -50,6 +54,7 @@ public final class MasterClient implements AutoCloseable {
   private volatile @Nullable Session session;
   private volatile long clientId;
   private volatile boolean closed;
+  private volatile boolean delegating;
 
   /** Answers a query that the masters are too old to know, by asking them in older terms. */
   public interface Fallback {
@@ -103,9 +108,22 @@ public final class MasterClient implements AutoCloseable {
     return outages.lasting(atLeast);
   }
 
+  /**
+   * Names this client in its queries from now on, so that they do not recall its own delegations.
+   */
+  public void identifyQueries() {
+    delegating = true;
+  }
+
   /** Sends a query to the leader. {@code expected} is the type of the reply. */
   public <T extends MasterReply> T query(MasterRequest request, Class<T> expected)
       throws AshlarException {
+    if (delegating && NodeRequest.Query.accepts(request)) {
+      return expect(
+          query(new NodeRequest.Query(clientId, List.of(), request), NodeReply.Answer.class).get(),
+          expected,
+          request);
+    }
     try {
       return expect(new Attempts(deadline).run(request), expected, request);
     } catch (AshlarException e) {
@@ -300,6 +318,7 @@ public final class MasterClient implements AutoCloseable {
   /** The retry loop of one request. */
   private final class Attempts {
     private long startNs = world.nanoTime();
+    private long lastStepNs = startNs;
     private final Duration limit;
     private final boolean closing;
     private final Backoff backoff = new Backoff(world.random());
@@ -381,7 +400,11 @@ public final class MasterClient implements AutoCloseable {
     private RpcReply call(String master, MasterRequest request) throws AshlarException {
       if (request instanceof MasterRequest.Administer) {
         // It may take minutes, and another master would start it over.
-        return transport.call(world, master, request, remaining());
+        try {
+          return transport.call(world, master, request, remaining());
+        } finally {
+          lastStepNs = world.nanoTime();
+        }
       }
       Duration timeout = shorter(tryTimeout, remaining());
       boolean longPoll = request instanceof PosixRequest;
@@ -508,8 +531,17 @@ public final class MasterClient implements AutoCloseable {
       };
     }
 
+    /**
+     * A step that took far longer than any attempt may take was a pause of this process, and is
+     * free.
+     */
     private Duration remaining() {
-      return limit.minusNanos(world.nanoTime() - startNs);
+      long nowNs = world.nanoTime();
+      if (nowNs - lastStepNs > tryTimeout.plus(PAUSE_MARGIN).toNanos()) {
+        startNs += nowNs - Math.max(lastStepNs, startNs);
+      }
+      lastStepNs = nowNs;
+      return limit.minusNanos(nowNs - startNs);
     }
   }
 

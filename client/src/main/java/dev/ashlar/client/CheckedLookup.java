@@ -1,0 +1,16 @@
+package dev.ashlar.client;
+
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.NodeRequest;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of a lookup that also checked remembered names.
+ *
+ * @param attr null if the name does not exist
+ * @param staleLinks the remembered names that no longer lead to their inodes
+ */
+@NullMarked
+public record CheckedLookup(@Nullable Attr attr, List<NodeRequest.Link> staleLinks) {}

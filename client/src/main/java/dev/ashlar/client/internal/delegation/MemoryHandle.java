@@ -1,0 +1,131 @@
+package dev.ashlar.client.internal.delegation;
+
+import dev.ashlar.client.internal.posix.SharedHandle;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A handle of a {@link MemoryFile}. Once the file has left memory, the calls here decline, and the
+ * caller uses {@link #shared}. Thread-safe.
+ */
+@NullMarked
+public final class MemoryHandle {
+  private final WriteBack owner;
+  private final Node node;
+  private final boolean writable;
+
+  // Changed under the owner's lock.
+  volatile @Nullable MemoryFile file;
+  volatile @Nullable SharedHandle shared;
+  volatile @Nullable AshlarException failure;
+
+  MemoryHandle(WriteBack owner, MemoryFile file, boolean writable) {
+    this.owner = owner;
+    this.file = file;
+    this.node = file.node;
+    this.writable = writable;
+    file.handles.add(this);
+  }
+
+  public long inode() {
+    return node.inode();
+  }
+
+  public boolean writable() {
+    return writable;
+  }
+
+  /** Sends nothing. */
+  public Attr attr() {
+    SharedHandle handle = shared;
+    return handle == null ? node.attr : handle.file().attr();
+  }
+
+  public boolean isInMemory() {
+    return file != null;
+  }
+
+  public OptionalInt tryRead(long offset, ByteBuffer target) throws AshlarException {
+    if (offset < 0 || !isInMemory()) {
+      return OptionalInt.empty();
+    }
+    try (var _ = owner.enter()) {
+      MemoryFile content = file;
+      return content == null ? OptionalInt.empty() : OptionalInt.of(content.read(offset, target));
+    }
+  }
+
+  /** Writes at an offset, or at the end if it is null. Returns the end of the write. */
+  public OptionalLong tryWrite(@Nullable Long offset, ByteBuffer source) throws AshlarException {
+    if (!writable || !isInMemory()) {
+      return OptionalLong.empty();
+    }
+    try (var _ = owner.enter()) {
+      long start = offset == null ? node.attr.size() : offset;
+      long end = start + source.remaining();
+      return file instanceof MemoryFile content && owner.tryWrite(content, start, source)
+          ? OptionalLong.of(end)
+          : OptionalLong.empty();
+    }
+  }
+
+  /**
+   * Queues the content. Returns false if the file has left memory, and the handle is {@link
+   * #shared}.
+   */
+  public boolean tryFlush() throws AshlarException {
+    if (shared != null) {
+      return false;
+    }
+    try (var _ = owner.enter()) {
+      if (file instanceof MemoryFile content) {
+        owner.snapshot(content);
+      }
+      checkFailure();
+      return shared == null;
+    }
+  }
+
+  /** Moves the file out of memory if necessary, and returns its ordinary handle. */
+  public SharedHandle shared() throws AshlarException {
+    SharedHandle handle = shared;
+    if (handle != null) {
+      return handle;
+    }
+    try (var _ = owner.enter()) {
+      if (isInMemory()) {
+        owner.externalize(node);
+      }
+      checkFailure();
+      if (shared == null) {
+        shared = owner.openShared(inode(), writable);
+      } // the delegation was revoked
+      return Objects.requireNonNull(shared);
+    }
+  }
+
+  void checkFailure() throws AshlarException {
+    AshlarException cause = failure;
+    if (cause != null) {
+      throw new AshlarException(cause.code(), cause.getMessage(), cause);
+    }
+  }
+
+  /**
+   * Queues the content without waiting for the cluster. Returns the handle that is left to close,
+   * if any.
+   */
+  public @Nullable SharedHandle close() throws AshlarException {
+    if (shared == null) {
+      owner.close(this);
+    }
+    checkFailure();
+    return shared;
+  }
+}

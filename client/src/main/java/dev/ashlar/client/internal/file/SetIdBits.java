@@ -1,0 +1,50 @@
+package dev.ashlar.client.internal.file;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Clears set-user-ID and set-group-ID when a user other than root changes a file, as Linux does.
+ * The masters do it too, but they know the user only from credentials with a uid.
+ */
+@NullMarked
+public final class SetIdBits {
+  private SetIdBits() {}
+
+  /** Returns the attributes afterwards. A file that is still being put keeps its mode. */
+  public static Attr clear(ClientServices services, Attr file) throws AshlarException {
+    if (services.config().uid() == 0
+        || file.links() == 0
+        || (file.mode() & (Attrs.SET_UID | Attrs.SET_GID)) == 0) {
+      return file;
+    }
+    Attr now =
+        services
+            .masters()
+            .query(new MasterRequest.GetAttr(file.inode()), MasterReply.AttrReply.class)
+            .attr();
+    int mode = Attrs.withoutSetId(now.mode(), now.gid() == services.config().gid());
+    try {
+      return mode == now.mode()
+          ? now
+          : services
+              .masters()
+              .submit(
+                  new Command.SetAttr(file.inode(), Command.SetAttr.MODE, mode, 0, 0, 0, 0),
+                  MasterReply.AttrReply.class)
+              .attr();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      return now; // the masters know more of the user's groups, and decide at the commit
+    }
+  }
+}

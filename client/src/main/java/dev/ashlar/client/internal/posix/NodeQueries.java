@@ -1,0 +1,157 @@
+package dev.ashlar.client.internal.posix;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.NodeRequest;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks for names and attributes, and remembers the details that come with the answers. Below
+ * feature level 4 there are no details. Thread-safe.
+ */
+@NullMarked
+public final class NodeQueries {
+  private static final int MAX_DETAILS = 65_536;
+
+  /** How long the absence of extended attributes is believed. */
+  private static final long MAX_AGE_NS = 500_000_000;
+
+  private record Known(NodeReply.Details details, long askedNs) {}
+
+  private final ClientServices services;
+  private final SequencedMap<Long, Known> known = new LinkedHashMap<>();
+
+  /** When this client last finished setting an extended attribute. Earlier answers may lack it. */
+  private long xattrSetNs;
+
+  public NodeQueries(ClientServices services) {
+    this.services = services;
+    this.xattrSetNs = services.world().nanoTime() - 1;
+  }
+
+  public <T extends MasterReply> T query(MasterRequest query, Class<T> reply)
+      throws AshlarException {
+    return reply.cast(ask(query, List.of()).get());
+  }
+
+  /** Answers a query, if there is one, and checks up to {@link NodeRequest#MAX_LINKS} links. */
+  public NodeReply.Answer ask(@Nullable MasterRequest query, List<NodeRequest.Link> links)
+      throws AshlarException {
+    if (!services.level().recentlyAtLeast(FeatureLevel.STEPWISE)) {
+      return askSeparately(query, links);
+    }
+    long askedNs = services.world().nanoTime();
+    MasterClient masters = services.masters();
+    NodeReply.Answer answer =
+        masters.query(
+            new NodeRequest.Query(masters.clientId(), links, query), NodeReply.Answer.class);
+    answer.details().forEach(details -> remember(new Known(details, askedNs)));
+    return answer;
+  }
+
+  private NodeReply.Answer askSeparately(
+      @Nullable MasterRequest query, List<NodeRequest.Link> links) throws AshlarException {
+    IntStream.Builder stale = IntStream.builder();
+    for (int i = 0; i < links.size(); i++) {
+      NodeRequest.Link link = links.get(i);
+      MasterReply found =
+          askSeparately(new MasterRequest.Lookup(link.parent(), link.name()), List.of()).reply();
+      if (!(found instanceof MasterReply.AttrReply reply && reply.attr().inode() == link.inode())) {
+        stale.add(i);
+      }
+    }
+    int[] staleLinks = stale.build().toArray();
+    try {
+      return new NodeReply.Answer(
+          query == null ? null : services.masters().query(query, MasterReply.class),
+          null,
+          staleLinks,
+          List.of());
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return new NodeReply.Answer(
+          null, new ErrorReply(e.code(), String.valueOf(e.getMessage())), staleLinks, List.of());
+    }
+  }
+
+  private synchronized void remember(Known fact) {
+    known.putLast(fact.details.inode(), fact);
+    if (known.size() > MAX_DETAILS) {
+      known.pollFirstEntry();
+    }
+  }
+
+  private synchronized @Nullable Known find(long inode) {
+    return known.get(inode);
+  }
+
+  /** The committed bytes of a file that are not holes; its size if that is not known. */
+  public long allocatedBytes(Attr file) throws AshlarException {
+    Known fact = find(file.inode());
+    if (fact != null && fact.details.version() == file.version()) {
+      return fact.details.allocatedBytes();
+    }
+    try {
+      ExtentReply.FileUsage usage =
+          services
+              .masters()
+              .query(new ExtentRequest.GetUsage(file.inode()), ExtentReply.FileUsage.class);
+      if (usage.attr().version() != file.version()) {
+        return file.size();
+      }
+      long bytes = usage.usage().allocatedBytes();
+      remember(
+          new Known(
+              new NodeReply.Details(
+                  file.inode(), file.version(), bytes, fact == null || fact.details.hasXattrs()),
+              fact == null ? 0 : fact.askedNs));
+      return bytes;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return file.size();
+    }
+  }
+
+  /** Whether an inode had no extended attributes a moment ago. */
+  public synchronized boolean lacksXattrs(long inode) {
+    Known fact = known.get(inode);
+    return fact != null
+        && !fact.details.hasXattrs()
+        && fact.askedNs - xattrSetNs > 0
+        && services.world().nanoTime() - fact.askedNs < MAX_AGE_NS;
+  }
+
+  public synchronized void xattrWasSet() {
+    xattrSetNs = services.world().nanoTime();
+  }
+
+  /** Notes a new inode, which has no extended attributes unless it inherits an ACL. */
+  public synchronized void created(long parent, Attr attr) {
+    if (lacksXattrs(parent)) {
+      remember(
+          new Known(
+              new NodeReply.Details(attr.inode(), attr.version(), 0, false),
+              Objects.requireNonNull(known.get(parent)).askedNs));
+    }
+  }
+}

@@ -1,0 +1,36 @@
+package dev.ashlar.client.internal.posix;
+
+import dev.ashlar.protocol.AshlarException;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Files that lost writes without any caller being told. The next fsync reports the loss, even if
+ * the file was opened again meanwhile. Thread-safe.
+ */
+@NullMarked
+final class UnreportedLosses {
+  private static final int MAX_FILES = 65_536;
+
+  private final SequencedMap<Long, AshlarException> losses = new LinkedHashMap<>();
+
+  synchronized void add(long inode, AshlarException cause) {
+    losses.putLast(inode, cause);
+    if (losses.size() > MAX_FILES) {
+      losses.pollFirstEntry();
+    }
+  }
+
+  synchronized void reported(long inode) {
+    losses.remove(inode);
+  }
+
+  /** Throws the loss of a file, once. */
+  synchronized void report(long inode) throws AshlarException {
+    AshlarException cause = losses.remove(inode);
+    if (cause != null) {
+      throw new AshlarException(cause.code(), cause.getMessage(), cause);
+    }
+  }
+}
