@@ -386,6 +386,7 @@ class PermissionsTest {
   @Test
   void aclsAndSupplementaryGroupsDecideAccessAlsoOnTheWayToAFile() {
     Caller carol = new Caller("carol", 1003, 103, "/", "", List.of(new Caller.Group(7)));
+    ok(carol, new Command.OpenSession("host"));
     assertFalse(may(ALICE, secret, 4));
     ok(
         ROOT,
@@ -415,7 +416,6 @@ class PermissionsTest {
         ErrorCode.INVALID,
         send(ROOT, setAcl(secret, Acl.DEFAULT, acl(1, 7, -1, 4, 7, -1, 32, 7, -1))));
 
-    ok(carol, new Command.OpenSession("host"));
     long own = mknod(carol, tmp, "own", 0600);
     ok(carol, new Command.SetAttr(own, Command.SetAttr.GID, 0, 0, 7, 0, 0));
     denied(carol, new Command.SetAttr(own, Command.SetAttr.GID, 0, 0, 8, 0, 0));

@@ -57,12 +57,17 @@ final class RecordedLog {
     }
   }
 
-  /** Covers the reply and the store, except error texts and the descriptions of hardware. */
+  /**
+   * Covers the reply and the store, except error texts, the descriptions of hardware, and a table
+   * that is newer than the logs.
+   */
   private static int checksum(Message reply, ReadTxn txn) {
     CRC32C crc = new CRC32C();
     crc.update(RecordCodec.encodeMessage(withoutText(reply)));
     List<Byte> skipped =
-        Stream.of(Table.REPLIES, Table.DISKS, Table.SERVERS).map(t -> t.key()[2]).toList();
+        Stream.of(Table.REPLIES, Table.DISKS, Table.SERVERS, Table.DELETED_ATTRS)
+            .map(t -> t.key()[2])
+            .toList();
     txn.scan(
         new byte[] {0},
         null,
