@@ -42,6 +42,8 @@
             <mapper><type>perm</type><prefix>/usr/share/doc/ashlar</prefix><filemode>644</filemode></mapper></data>
           <data><type>link</type><linkName>/usr/bin/ashlar</linkName><linkTarget>../lib/ashlar/bin/ashlar</linkTarget></data>
           <data><type>link</type><linkName>/sbin/mount.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/mount.ashlar</linkTarget></data>
+          <data><type>link</type><linkName>/sbin/mount.fuse.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/mount.ashlar</linkTarget></data>
+          <data><type>link</type><linkName>/sbin/umount.fuse.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/umount.ashlar</linkTarget></data>
         </dataSet>
       </configuration>
     </execution></executions></plugin>

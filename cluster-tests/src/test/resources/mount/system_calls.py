@@ -1,5 +1,5 @@
 """System calls on the mounts a and b, which show the same directory. Run by MountTest."""
-import ctypes, errno, fcntl, mmap, os, random, stat, struct, subprocess, time, unittest
+import ctypes, errno, fcntl, mmap, os, random, shutil, stat, struct, subprocess, time, unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -159,6 +159,153 @@ class TwoMounts(Case):
     def test_signal_ends_a_lock_wait(self):
         fcntl.flock(self.open(self.here), fcntl.LOCK_EX)
         self.assertEqual(7, subprocess.call(["flock", "-w", "0.3", "-E", "7", self.there, "true"]))
+
+
+class Names(Case):
+    def replace_inbox(self):
+        """Leaves mount b with cached names that mount a has changed."""
+        (self.a / "inbox").mkdir()
+        (self.a / "inbox/job").write_text("old")
+        self.assertEqual(["job"], os.listdir(self.b / "inbox"))
+        (self.a / "inbox").rename(self.a / "done")
+        (self.a / "inbox").mkdir()
+        (self.a / "inbox/job").write_text("new")
+
+    def test_open_uses_the_current_directory_name(self):
+        self.replace_inbox()
+        self.assertEqual("new", (self.b / "inbox/job").read_text())
+
+    def test_create_uses_the_current_directory_name(self):
+        self.replace_inbox()
+        (self.b / "inbox/reply").touch()
+        self.assertEqual(["job"], os.listdir(self.a / "done"))
+
+    def test_unlink_uses_the_current_directory_name(self):
+        self.replace_inbox()
+        (self.b / "inbox/job").unlink()
+        self.assertEqual([], os.listdir(self.a / "inbox"))
+
+    def test_lock_shows_the_current_names(self):
+        lock = self.open(self.there)
+        self.replace_inbox()
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        self.assertEqual((self.a / "inbox").stat().st_ino, (self.b / "inbox").stat().st_ino)
+
+    def test_known_name_in_a_recreated_directory(self):
+        for text in "one", "two", "three":
+            shutil.rmtree(self.a / "inbox", ignore_errors=True)
+            (self.a / "inbox").mkdir()
+            (self.a / "inbox/job").write_text(text)
+            self.assertEqual(text, (self.b / "inbox/job").read_text())
+
+    def test_listed_file_is_replaced(self):
+        self.here.write_text("old")
+        os.listdir(self.b)
+        self.here.rename(self.a / "backup")
+        self.here.write_text("new")
+        self.assertEqual("new", self.there.read_text())
+
+    def test_descriptor_of_a_renamed_directory_keeps_working(self):
+        (self.a / "old").mkdir()
+        directory = self.open(self.b / "old", os.O_RDONLY)
+        (self.a / "old").rename(self.a / "new")
+        os.close(os.open("file", os.O_CREAT, dir_fd=directory))
+        self.assertEqual(["file"], os.listdir(self.a / "new"))
+
+    def test_removed_fifo_and_directory_stay_open(self):
+        os.mkfifo(self.here)
+        (self.a / "directory").mkdir()
+        descriptors = self.open(self.there, os.O_RDWR), self.open(self.b / "directory", os.O_RDONLY)
+        self.here.unlink()
+        (self.a / "directory").rmdir()
+        for fd in descriptors:
+            self.eventually(lambda: os.fstat(fd).st_nlink == 0)
+            os.fchmod(fd, 0o700)
+        self.assertEqual([], os.listdir(descriptors[1]))
+
+    def test_seekdir_after_deletions(self):
+        for n in range(300):
+            os.mknod(self.a / f"{n:03}{'x' * 200}")
+        libc.opendir.restype = libc.readdir64.restype = ctypes.c_void_p
+        libc.telldir.restype = ctypes.c_long
+        stream = ctypes.c_void_p(libc.opendir(bytes(self.a)))
+        self.addCleanup(libc.closedir, stream)
+
+        def name():
+            entry = libc.readdir64(stream)
+            return entry and ctypes.string_at(entry + 19).decode()
+
+        before = [name() for _ in range(50)]
+        place = ctypes.c_long(libc.telldir(stream))
+        rest = list(iter(name, None))
+        for gone in before[2:]:
+            (self.a / gone).unlink()
+        libc.seekdir(stream, place)
+        self.assertEqual(rest, list(iter(name, None)))
+
+    def test_tmpfile_gets_a_name(self):
+        fd = self.open(self.a, os.O_TMPFILE | os.O_RDWR)
+        os.write(fd, b"text")
+        os.fsync(fd)
+        self.assertEqual([], os.listdir(self.b))
+        self.assertEqual(0, libc.linkat(fd, b"", -100, bytes(self.here), 0x1000))
+        self.assertEqual("text", self.there.read_text())
+
+    def test_whiteout(self):
+        self.here.write_text("text")
+        self.assertEqual(0, libc.renameat2(-100, bytes(self.here), -100, bytes(self.a / "new"), 4))
+        left = self.there.stat()
+        self.assertEqual((stat.S_IFCHR, 0, "text"), (left.st_mode, left.st_rdev, (self.b / "new").read_text()))
+
+
+class Attributes(Case):
+    def test_default_acl_replaces_the_umask_and_is_enforced(self):
+        entries = (1, 7, -1), (2, 6, NOBODY["user"]), (4, 0, -1), (16, 6, -1), (32, 0, -1)
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+        os.setxattr(self.a, "system.posix_acl_default", acl)
+        self.here.touch(0o666)
+        self.assertEqual(0o660, stat.S_IMODE(self.there.stat().st_mode))
+        append = ["sh", "-c", f"echo text >>{self.here}"]
+        self.assertEqual(0, subprocess.call(append, **NOBODY))
+        self.here.chmod(0o640)
+        self.assertNotEqual(0, subprocess.call(append, stderr=subprocess.DEVNULL, **NOBODY))
+
+    def test_append_drops_capabilities_but_a_later_setcap_stays(self):
+        capability = struct.pack("<5I", 0x02000001, 1 << 10, 0, 0, 0)
+        fd = self.open(self.here, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+        os.setxattr(fd, "security.capability", capability)
+        os.write(fd, b"text")
+        self.assertEqual([], os.listxattr(fd))
+        os.setxattr(fd, "security.capability", capability)
+        os.fsync(fd)
+        self.assertEqual(["security.capability"], os.listxattr(self.there))
+
+    def test_blocks_leave_out_holes(self):
+        fd = self.open(self.here)
+        os.pwrite(fd, bytes(8192), 100 * MIB)
+        self.assertEqual(16, os.fstat(fd).st_blocks)
+        os.fsync(fd)
+        self.assertEqual((16, 16), (os.fstat(fd).st_blocks, self.there.stat().st_blocks))
+
+    def test_ctime_stays_after_a_journaled_fsync(self):
+        fd = self.open(self.here)
+        for i in range(12):
+            os.pwrite(fd, b"record", i * 4096)
+            os.fsync(fd)
+        synced = os.fstat(fd).st_ctime_ns
+        self.assertEqual(synced, self.there.stat().st_ctime_ns)
+        os.close(os.dup(fd))
+        self.assertEqual(synced, self.there.stat().st_ctime_ns)
+
+    def test_noappend(self):
+        self.here.write_text("abc")
+        fd = self.open(self.here, os.O_WRONLY | os.O_APPEND)
+        try:
+            os.pwritev(fd, [b"X"], 1, 0x20)
+        except OSError as e:  # before Linux 6.9
+            self.assertEqual(errno.EOPNOTSUPP, e.errno)
+        else:
+            self.assertEqual("aXc", self.here.read_text())
 
 
 unittest.main(verbosity=2)

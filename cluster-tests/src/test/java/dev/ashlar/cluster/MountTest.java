@@ -85,6 +85,33 @@ class MountTest {
       Files.copy(script, dir.resolve("system_calls.py"));
     }
     rig.sh("/usr/bin/python3 system_calls.py");
+    rig.sh("mkdir a/queued queued; mkdir queued/a; ln -s ../b/queued queued/b");
+    mount("queued/a", "--path=/queued", "--writeback", "--allow-other");
+    try {
+      rig.sh("cd queued; /usr/bin/python3 ../system_calls.py");
+    } finally {
+      rig.attempt("umount -cfl $PWD/queued/a");
+    }
+  }
+
+  @Test
+  void writeBackIsDurableAfterFsyncAndUnmount() throws IOException {
+    ProcessHandle process = mount("c", "--writeback");
+    rig.sh(
+        "mkdir -p c/synced/sub; for i in $(seq 200); do echo $i >c/synced/sub/$i; done; mv c/synced/sub c/synced/moved; sync c/synced");
+    rig.sh("mv c/synced c/returned; mkdir c/unmounted; echo text >c/unmounted/file");
+    umount().mustSucceed();
+    process.destroyForcibly();
+    assertEquals("200\ntext\n", rig.sh("cat b/returned/moved/200 b/unmounted/file"));
+  }
+
+  @Test
+  void remountChangesTheKernelsFlags() throws IOException {
+    mount("c");
+    String remount = Path.of("../bin/mount.ashlar").toAbsolutePath() + " masters:1:/ c -o remount,";
+    rig.sh(remount + "ro");
+    rig.mustFail("touch c/remounted", "Read-only file system");
+    rig.sh(remount + "rw; touch c/remounted; findmnt -no options c | grep -q nosuid");
   }
 
   @Test

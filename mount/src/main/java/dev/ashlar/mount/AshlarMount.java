@@ -2,11 +2,13 @@ package dev.ashlar.mount;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.PosixOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.mount.linux.Libc;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
@@ -17,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +32,10 @@ public final class AshlarMount implements Closeable {
 
   private static final Logger LOG = LoggerFactory.getLogger(AshlarMount.class);
   private static final int READERS = 16;
+
+  /** With the lease term and the delay of renewals, a stall of 15 minutes is always within it. */
+  private static final Duration GRACE = Duration.ofMinutes(15);
+
   private static final int READ_AHEAD_KIB = 4096;
 
   private final PosixFileSystem posix;
@@ -37,22 +44,37 @@ public final class AshlarMount implements Closeable {
   private final Thread invalidator;
   private boolean closed;
 
-  private AshlarMount(AshlarFileSystem fs, Inodes inodes, FuseDevice device, Duration timeout) {
+  private AshlarMount(
+      AshlarFileSystem fs,
+      long root,
+      FuseDevice device,
+      Duration timeout,
+      boolean writeBack,
+      boolean acls) {
     this.device = device;
-    posix = new PosixFileSystem(fs);
+    posix = new PosixFileSystem(fs, PosixOptions.DEFAULT.withGrace(GRACE).withWriteBack(writeBack));
+    Inodes inodes =
+        new Inodes(root, posix, new CachedNames(System::nanoTime), new LastAttributes());
     HandleTable handles = new HandleTable();
     OutageRetry retry = new OutageRetry(timeout);
     MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
+    PathGuard paths = new PathGuard(posix, inodes, inodes.names(), device);
+    MountXattrs xattrs = new MountXattrs(posix, inodes, handles, acls);
+    Set<FuseFileSystem.Feature> features =
+        EnumSet.complementOf(EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO));
+    if (!acls) {
+      features.remove(FuseFileSystem.Feature.ACLS);
+    }
     operations =
         new FuseFileSystem(
-            new MountNames(fs, posix, inodes, volumes),
+            new MountNames(posix, inodes, handles, paths, xattrs, volumes),
             new MountAttributes(fs, posix, inodes, handles, retry, volumes),
-            node -> new DirectoryCursor(fs, posix, inodes, volumes, node),
-            new MountFiles(posix, inodes, handles, device, retry, volumes),
-            new MountXattrs(fs, inodes),
-            new MountLocks(posix.locks(), inodes, handles, device, timeout),
+            new MountDirectories(posix, inodes, paths, volumes),
+            new MountFiles(posix, inodes, handles, paths, xattrs, device, retry, volumes),
+            xattrs,
+            new MountLocks(posix.locks(), inodes, handles, paths, device, timeout),
             ErrorNumbers::of,
-            EnumSet.complementOf(EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO)),
+            features,
             READERS);
     invalidator =
         Thread.ofPlatform()
@@ -65,9 +87,15 @@ public final class AshlarMount implements Closeable {
    * Returns once the mount is usable. The caller closes {@code fs} after the mount.
    *
    * @param timeout how long requests wait for the cluster; also the master deadline of {@code fs}
+   * @param writeBack see {@link PosixOptions#withWriteBack}
    */
   public static AshlarMount start(
-      AshlarFileSystem fs, String remote, Path target, MountOptions options, Duration timeout)
+      AshlarFileSystem fs,
+      String remote,
+      Path target,
+      MountOptions options,
+      Duration timeout,
+      boolean writeBack)
       throws IOException {
     prepare(target);
     Attr root = fs.resolve(remote).attr();
@@ -79,8 +107,13 @@ public final class AshlarMount implements Closeable {
       throw new IOException(
           "A writable mount needs feature level 2: run 'ashlar upgrade', or add --read-only");
     }
+    if (writeBack) {
+      FeatureLevel.require(fs.featureLevel(), FeatureLevel.STEPWISE, "--writeback");
+    }
+    boolean acls = fs.featureLevel() >= FeatureLevel.STEPWISE;
     AshlarMount mount =
-        new AshlarMount(fs, new Inodes(root.inode()), FuseDevice.mount(target, options), timeout);
+        new AshlarMount(
+            fs, root.inode(), FuseDevice.mount(target, options), timeout, writeBack, acls);
     try {
       mount.serve();
     } catch (IOException | RuntimeException e) {
@@ -88,6 +121,25 @@ public final class AshlarMount implements Closeable {
       throw e;
     }
     return mount;
+  }
+
+  /**
+   * Waits until the queued operations of a mount are durable. The mount may belong to another
+   * process.
+   */
+  public static void sync(Path target) throws IOException {
+    try {
+      Libc.probeXattr(target, MountXattrs.SYNC);
+    } catch (Errno e) {
+      if (e.number() == Errno.EIO || e.number() == Errno.ENOSPC) {
+        throw new IOException(
+            "The latest changes below "
+                + target
+                + " are not durable: see the mount's log, then try again or add --force",
+            e);
+      }
+      // Its process has died, belongs to another user, or is too old to queue anything.
+    }
   }
 
   /** Removes a mount whose process died. */

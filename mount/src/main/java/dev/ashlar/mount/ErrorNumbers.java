@@ -4,12 +4,19 @@ import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Maps the library's errors to errno values. */
 final class ErrorNumbers {
   /** A call of the library. */
-  interface LibraryCall<T> {
+  interface LibraryCall<T extends @Nullable Object> {
     T run() throws AshlarException;
+  }
+
+  /** A call of the library without a result. */
+  interface Action {
+    void run() throws AshlarException;
   }
 
   private ErrorNumbers() {}
@@ -41,6 +48,19 @@ final class ErrorNumbers {
     return mapping(ErrorCode.NOT_FOUND, Errno.ESTALE, call);
   }
 
+  /** The result of a call, or a substitute if its inode no longer exists. */
+  static <T extends @Nullable Object> T unlessRemoved(LibraryCall<T> call, Supplier<T> substitute)
+      throws AshlarException {
+    try {
+      return call.run();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return substitute.get();
+    }
+  }
+
   static <T> T mapping(ErrorCode code, int errno, LibraryCall<T> call) throws AshlarException {
     try {
       return call.run();
@@ -49,6 +69,15 @@ final class ErrorNumbers {
         throw new Errno(errno, code.name());
       }
       throw e;
+    }
+  }
+
+  /** Programs know only ENOSPC and EIO as signs that their data is not durable. */
+  static void syncing(Action action) throws IOException {
+    try {
+      action.run();
+    } catch (AshlarException e) {
+      throw e.code() == ErrorCode.NO_SPACE ? e : new IOException(e.getMessage(), e);
     }
   }
 }

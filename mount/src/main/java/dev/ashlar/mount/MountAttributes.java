@@ -4,11 +4,18 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.AttributeOperations;
+import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.NodeInfo;
+import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
+import java.time.Duration;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -19,10 +26,7 @@ record MountAttributes(
     OutageRetry retry,
     MountVolumes volumes)
     implements AttributeOperations {
-  private static final int PERMISSIONS = 07777;
-  private static final int SETUID = 04000;
-  private static final int SETGID = 02000;
-  private static final int GROUP_EXECUTE = 010;
+  private static final Duration RECENT = Duration.ofMillis(100);
 
   /** There is no fixed limit, but programs take zero for a full file system. */
   private static final long FREE_INODES = 1_000_000_000;
@@ -31,7 +35,15 @@ record MountAttributes(
 
   @Override
   public NodeInfo getattr(long node) throws IOException {
-    return inodes.describe(ErrorNumbers.onInode(() -> posix.getattr(inodes.inode(node))));
+    long inode = inodes.inode(node);
+    HandleTable.RecentOpen open = handles.recentOpen(inode);
+    Duration age = open == null ? RECENT : Duration.ofNanos(System.nanoTime() - open.startedNs());
+    if (open != null && age.compareTo(RECENT) < 0) {
+      return inodes.describe(open.file().attr(), Duration.ZERO, Inodes.TTL.minus(age));
+    }
+    return inodes.describe(
+        ErrorNumbers.unlessRemoved(
+            () -> posix.getattr(inode), () -> inodes.last().ofRemoved(inode)));
   }
 
   @Override
@@ -41,7 +53,12 @@ record MountAttributes(
   }
 
   private Attr apply(long inode, Update update) throws AshlarException {
-    AttrChange change = update.clearSetId() ? clearSetId(posix.getattr(inode)) : AttrChange.NONE;
+    AttrChange change =
+        update.clearSetId()
+            ? clearSetId(
+                ErrorNumbers.unlessRemoved(
+                    () -> posix.getattr(inode), () -> inodes.last().ofRemoved(inode)))
+            : AttrChange.NONE;
     if (update.permissions() != null) {
       change = change.mode(update.permissions());
     }
@@ -69,19 +86,38 @@ record MountAttributes(
         return resized;
       }
     }
-    return posix.setattr(inode, change);
+    AttrChange all = change;
+    return ErrorNumbers.unlessRemoved(
+        () -> posix.setattr(inode, all), () -> setRemoved(all.toCommand(inode)));
   }
 
-  /** Returns the change that clears setuid and setgid, as a write or a chown does. */
+  /** A call for a regular file has come by a name, and is repeated for the file that has it now. */
+  private Attr setRemoved(Command.SetAttr change) {
+    Attr last = inodes.last().ofRemoved(change.inode());
+    if (NodeType.of(last) == NodeType.FILE) {
+      throw new Errno(Errno.ESTALE, "removed file");
+    }
+    return Attrs.set(last, change, RealWorld.INSTANCE.wallNs());
+  }
+
+  /** Returns the change that clears setuid and setgid, as a write or a chown by the caller does. */
   static AttrChange clearSetId(Attr attr) {
-    int bits = (attr.mode() & GROUP_EXECUTE) != 0 ? SETUID | SETGID : SETUID;
-    return attr.isDirectory() || (attr.mode() & bits) == 0
-        ? AttrChange.NONE
-        : AttrChange.NONE.mode(attr.mode() & PERMISSIONS & ~bits);
+    if (attr.isDirectory() || (attr.mode() & (Attrs.SET_UID | Attrs.SET_GID)) == 0) {
+      return AttrChange.NONE;
+    }
+    int mode = Attrs.withoutSetId(attr.mode(), mayKeepSetGid(attr));
+    return mode == (attr.mode() & ~NodeType.MASK) ? AttrChange.NONE : AttrChange.NONE.mode(mode);
   }
 
+  static boolean mayKeepSetGid(Attr attr) {
+    FuseCaller caller = FuseCaller.current();
+    return caller.uid() == 0 || caller.isMember(attr.gid());
+  }
+
+  /** umount(8) calls this first, and FUSE has no other request that an unmount waits for. */
   @Override
   public Capacity statfs() throws IOException {
+    posix.flush();
     MasterReply.Space space = fs.statfs();
     return new Capacity(
         space.usableBytes(), space.usableFreeBytes(), space.files() + FREE_INODES, FREE_INODES);

@@ -6,16 +6,19 @@ import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.FileOperations;
+import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.KernelCache;
 import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.mount.linux.Libc;
+import dev.ashlar.mount.linux.ProcFs;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
-import java.util.Optional;
+import java.util.List;
 
 /**
  * Implements FUSE file I/O. The library buffers writes; the kernel caches reads and reads ahead.
@@ -24,6 +27,8 @@ record MountFiles(
     PosixFileSystem posix,
     Inodes inodes,
     HandleTable handles,
+    PathGuard paths,
+    MountXattrs xattrs,
     KernelCache kernel,
     OutageRetry retry,
     MountVolumes volumes)
@@ -31,6 +36,7 @@ record MountFiles(
   private static final int O_ACCMODE = 3;
   private static final int O_APPEND = 02000;
   private static final int O_DSYNC = 010000;
+  private static final long PAGE = 4096;
 
   /**
    * If another client created the name first, ESTALE makes the kernel open that file with all its
@@ -46,9 +52,19 @@ record MountFiles(
                 posix.create(
                     inodes.inode(node.parent()),
                     node.name(),
-                    node.permissions(),
+                    xattrs.permissions(node),
                     MountNames.owner(node),
                     true));
+    return new CreateReply(
+        inodes.describeEntry(inodes.inode(node.parent()), node.name(), file.attr()),
+        register(file, flags));
+  }
+
+  @Override
+  public CreateReply createUnnamed(NewNode node, int flags) throws IOException {
+    OpenFile file =
+        posix.createUnnamed(
+            inodes.inode(node.parent()), xattrs.permissions(node), MountNames.owner(node));
     return new CreateReply(inodes.describe(file.attr()), register(file, flags));
   }
 
@@ -58,12 +74,19 @@ record MountFiles(
     if (mode == OpenMode.WRITE) {
       volumes.checkFile(inodes.inode(node));
     }
+    paths.check(inodes.inode(node));
+    long startedNs = System.nanoTime();
     OpenFile file = ErrorNumbers.onInode(() -> posix.open(inodes.inode(node), mode));
     if (file.attr().links() == 0 && handles.count(file.inode()) == 0) {
       file.closeInBackground();
       throw new Errno(Errno.ESTALE, "deleted file");
     }
     OpenReply reply = register(file, flags);
+    if (mode == OpenMode.READ) {
+      handles.opened(new HandleTable.RecentOpen(file, startedNs));
+    } else {
+      handles.attributesChanged();
+    }
     if (reply.cache() != PageCache.KEEP) {
       kernel.invalidateAttributes(node);
     }
@@ -101,7 +124,13 @@ record MountFiles(
     }
     long start = offset;
     ByteBuffer bytes = source.asByteBuffer(); // a retry continues at its position
-    if ((flags & O_APPEND) != 0) {
+    // The kernel sends O_APPEND also with RWF_NOAPPEND, and otherwise the end of the file as it
+    // knows it.
+    boolean appends =
+        (flags & O_APPEND) != 0
+            && (offset == file.attr().size()
+                || !ProcFs.writesWithoutAppend(FuseCaller.current().pid()));
+    if (appends) {
       start = retry.run(() -> file.append(bytes)) - source.byteSize();
     } else {
       retry.run(() -> file.write(offset + bytes.position(), bytes));
@@ -136,10 +165,38 @@ record MountFiles(
     if (offset < 0 || offset >= size) {
       throw new Errno(Errno.ENXIO, "lseek");
     }
-    Optional<DataRange> data = file.dataRanges(offset, size - offset, 1).stream().findFirst();
-    return hole
-        ? data.filter(range -> range.offset() == offset).map(DataRange::end).orElse(offset)
-        : data.orElseThrow(() -> new Errno(Errno.ENXIO, "lseek")).offset();
+    long page = offset - offset % PAGE;
+    long data = nextDataPages(file, page, size).offset();
+    if (!hole && data >= size) {
+      throw new Errno(Errno.ENXIO, "lseek");
+    }
+    return Math.max(offset, hole ? nextHolePage(file, page, size) : data);
+  }
+
+  private static long nextHolePage(OpenFile file, long start, long size) throws AshlarException {
+    long page = start;
+    while (page < size) {
+      DataRange data = nextDataPages(file, page, size);
+      if (data.offset() > page) {
+        return page;
+      }
+      page = data.end();
+    }
+    return size;
+  }
+
+  /**
+   * Programs expect holes of whole pages, as on other file systems. Starts at the size if there is
+   * no data.
+   */
+  private static DataRange nextDataPages(OpenFile file, long page, long size)
+      throws AshlarException {
+    List<DataRange> next = file.dataRanges(page, size - page, 1);
+    if (next.isEmpty()) {
+      return new DataRange(size, 0);
+    }
+    long start = next.getFirst().offset() / PAGE * PAGE;
+    return new DataRange(start, Math.ceilDiv(next.getFirst().end(), PAGE) * PAGE - start);
   }
 
   @Override
@@ -158,16 +215,13 @@ record MountFiles(
 
   @Override
   public void fsync(long handle) throws IOException {
-    retry.run(() -> {
-      handles.file(handle).force();
-      return true;
-    });
+    retry.sync(handles.file(handle)::force);
   }
 
   @Override
   public void flush(long handle) throws IOException {
     if (handles.get(handle).writable()) {
-      retry.run(handles.file(handle)::sync);
+      retry.sync(handles.file(handle)::flush);
     }
   }
 
@@ -178,7 +232,7 @@ record MountFiles(
     OpenFile file = handles.remove(handle);
     try {
       if (writable) {
-        retry.run(file::sync);
+        retry.sync(file::flush);
       }
     } finally {
       file.closeInBackground();

@@ -16,13 +16,14 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Implements FUSE locks as cluster-wide locks. A grant makes the previous holder's writes visible.
- * Thread-safe.
+ * Implements FUSE locks as cluster-wide locks. A grant makes the previous holder's writes and names
+ * visible. Thread-safe.
  */
 final class MountLocks implements LockOperations {
   private final FileLocks locks;
   private final Inodes inodes;
   private final HandleTable handles;
+  private final PathGuard paths;
   private final KernelCache kernel;
 
   /**
@@ -34,7 +35,13 @@ final class MountLocks implements LockOperations {
   private final PendingUnlocks releasing;
 
   MountLocks(
-      FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel, Duration timeout) {
+      FileLocks locks,
+      Inodes inodes,
+      HandleTable handles,
+      PathGuard paths,
+      KernelCache kernel,
+      Duration timeout) {
+    this.paths = paths;
     this.releasing = new PendingUnlocks(timeout);
     this.locks = locks;
     this.inodes = inodes;
@@ -75,6 +82,7 @@ final class MountLocks implements LockOperations {
       kernel.invalidatePages(inodes.node(attr.inode()), 0);
       handles.markCached(attr.inode(), attr.version());
     }
+    paths.expireStaleNames();
     return true;
   }
 
@@ -95,6 +103,9 @@ final class MountLocks implements LockOperations {
   public void closed(Requester requester) throws IOException {
     LockOwner owner = owner(requester, 0);
     owners.remove(owner);
+    if (owners.containsValue(requester.handle())) {
+      releasing.expect(requester.handle(), owner.inode());
+    }
     locks.unlock(owner, 0, FileLocks.END);
   }
 
@@ -110,6 +121,7 @@ final class MountLocks implements LockOperations {
         }
       }
     }
+    releasing.released(handle);
     if (failure != null) {
       throw failure;
     }

@@ -1,49 +1,111 @@
 package dev.ashlar.mount;
 
-import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.mount.fuse.FuseCaller;
+import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.fuse.XattrOperations;
 import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import java.io.IOException;
 import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
-/** Extended attributes. ACLs are refused, because nothing would enforce them. */
-record MountXattrs(AshlarFileSystem fs, Inodes inodes) implements XattrOperations {
-  private static boolean isSupported(String name) {
-    return name.startsWith("user.") || name.startsWith("trusted.") || name.startsWith("security.");
+/**
+ * Extended attributes.
+ *
+ * @param acls whether the cluster stores access control lists, and the kernel enforces them
+ */
+@NullMarked
+record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, boolean acls)
+    implements XattrOperations {
+  /**
+   * Reading this attribute syncs the mount. Unlike an fsync, it needs no request to open anything.
+   */
+  static final String SYNC = "system.ashlar.sync";
+
+  private boolean isSupported(String name) {
+    return name.startsWith("user.")
+        || name.startsWith("trusted.")
+        || name.startsWith("security.")
+        || (acls && Acl.isAttribute(name));
   }
 
-  private static String checked(String name) {
+  private String checked(String name) {
     if (!isSupported(name)) {
       throw new Errno(Errno.EOPNOTSUPP, name);
     }
     return name;
   }
 
+  /** The mode to ask for. The masters limit it by a default ACL, which replaces the umask. */
+  int permissions(NewNode node) throws AshlarException {
+    boolean inherits =
+        acls
+            && node.permissions() != node.unmaskedPermissions()
+            && posix.xattrs().get(inodes.inode(node.parent()), Acl.DEFAULT) != null;
+    return inherits ? node.unmaskedPermissions() : node.permissions();
+  }
+
   @Override
   public byte[] get(long node, String name) throws IOException {
-    return fs.getxattr(inodes.inode(node), checked(name));
+    if (name.equals(SYNC)) {
+      ErrorNumbers.syncing(posix::sync);
+      return new byte[0];
+    }
+    byte[] value =
+        ErrorNumbers.<byte @Nullable []>unlessRemoved(
+            () -> posix.xattrs().get(inodes.inode(node), checked(name)), () -> null);
+    if (value == null) {
+      throw new Errno(Errno.ENODATA, name);
+    }
+    return value;
   }
 
   @Override
   public void set(long node, String name, byte[] value, boolean create, boolean replace)
       throws IOException {
+    long inode = inodes.inode(node);
     ErrorNumbers.mapping(
         ErrorCode.TOO_LARGE,
         Errno.E2BIG,
         () -> {
-          fs.setxattr(inodes.inode(node), checked(name), value, create, replace);
+          posix.xattrs().set(inode, checked(name), value, create, replace);
           return true;
         });
+    handles.attributesChanged();
+    if (name.equals(Acl.ACCESS) && FuseCaller.current().uid() != 0) { // like a chmod
+      Attr attr = posix.getattr(inode);
+      if ((attr.mode() & Attrs.SET_GID) != 0 && !MountAttributes.mayKeepSetGid(attr)) {
+        posix.setattr(inode, AttrChange.NONE.mode(attr.mode() & ~Attrs.SET_GID));
+      }
+    }
   }
 
   @Override
   public List<String> list(long node) throws IOException {
-    return fs.listxattrs(inodes.inode(node)).stream().filter(MountXattrs::isSupported).toList();
+    return ErrorNumbers.unlessRemoved(
+            () -> posix.xattrs().list(inodes.inode(node)), List::<String>of)
+        .stream()
+        .filter(this::isSupported)
+        .toList();
   }
 
   @Override
   public void remove(long node, String name) throws IOException {
-    fs.removexattr(inodes.inode(node), checked(name));
+    try {
+      posix.xattrs().remove(inodes.inode(node), checked(name));
+      handles.attributesChanged();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NO_ATTRIBUTE || !Acl.isAttribute(name)) {
+        throw e;
+      }
+      // As on ext4, removing an ACL that does not exist is no error.
+    }
   }
 }

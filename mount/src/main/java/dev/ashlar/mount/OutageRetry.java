@@ -2,6 +2,7 @@ package dev.ashlar.mount;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import java.io.IOException;
 import java.time.Duration;
 
 /**
@@ -34,5 +35,14 @@ record OutageRetry(Duration timeout) {
       Thread.currentThread().interrupt();
       return false;
     }
+  }
+
+  /** Repeats a call that makes writes durable; see {@link ErrorNumbers#syncing}. */
+  void sync(ErrorNumbers.Action action) throws IOException {
+    ErrorNumbers.syncing(() ->
+        run(() -> {
+          action.run();
+          return true;
+        }));
   }
 }

@@ -18,6 +18,15 @@ final class PendingUnlocks {
     void close();
   }
 
+  /**
+   * The kernel sends the release of a file soon after its last close, but does not tell which close
+   * is the last.
+   */
+  private static final long RELEASE_DELAY_NS = 50_000_000;
+
+  private record Close(long inode, long timeNs, CountDownLatch released) {}
+
+  private final Map<Long, Close> closes = new ConcurrentHashMap<>();
   private final Duration timeout;
   private final Map<CountDownLatch, Long> inodes = new ConcurrentHashMap<>();
 
@@ -34,10 +43,35 @@ final class PendingUnlocks {
     };
   }
 
+  /** Notes the close of a descriptor whose open file has locks. */
+  void expect(long handle, long inode) {
+    closes.compute(
+        handle,
+        (_, earlier) ->
+            new Close(
+                inode,
+                System.nanoTime(),
+                earlier == null ? new CountDownLatch(1) : earlier.released));
+  }
+
+  void released(long handle) {
+    Close close = closes.remove(handle);
+    if (close != null) {
+      close.released.countDown();
+    }
+  }
+
   /** Waits for the unlocks of one file, and fails after the timeout. */
   void await(long inode) throws IOException {
     long deadlineNs = System.nanoTime() + timeout.toNanos();
     try {
+      for (Close close : closes.values()) {
+        if (close.inode == inode) {
+          var _ =
+              close.released.await(
+                  close.timeNs + RELEASE_DELAY_NS - System.nanoTime(), TimeUnit.NANOSECONDS);
+        }
+      }
       for (Map.Entry<CountDownLatch, Long> unlock : inodes.entrySet()) {
         if (unlock.getValue() == inode
             && !unlock.getKey().await(deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {

@@ -51,14 +51,15 @@ public final class MountCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "MOUNTPOINT [--path REMOTE] [--read-only] [--allow-other] [--foreground]";
+    return "MOUNTPOINT [--path REMOTE] [--read-only] [--allow-other] [--writeback] [--foreground]";
   }
 
   @Override
   public String details() {
     return """
     Returns when the mount is ready. Needs Linux, and fusermount3 for users other than root.
-    Data is durable after fsync or close. Replaces a mount whose process has died.
+    Data is durable after fsync or close; with --writeback, after fsync or within a second.
+        Replaces a mount whose process has died.
     """;
   }
 
@@ -69,6 +70,8 @@ public final class MountCommand implements CliCommand {
         .addOption(NbdCommand.value("path", "REMOTE", "the directory to mount; default /"))
         .addOption(null, "read-only", false, "refuse changes")
         .addOption(null, "allow-other", false, "admit other users, subject to file permissions")
+        .addOption(
+            null, "writeback", false, "queue changes to new directories, which is much faster")
         .addOption(null, "foreground", false, "keep running until unmounted")
         .addOption(
             NbdCommand.value(
@@ -103,6 +106,12 @@ public final class MountCommand implements CliCommand {
             in.has("allow-other"),
             flags(in));
     HttpSettings http = HttpOption.read(in);
+    if (in.has("writeback")
+        && CredentialsOption.load(in) instanceof Credentials own
+        && Objects.requireNonNullElse(own.identity().uid(), 0) != 0) {
+      throw new UsageException(
+          "--writeback needs credentials without a uid, because it cannot predict their permission checks");
+    }
     if (!in.has("foreground")) {
       return startInBackground(in, target);
     }
@@ -115,7 +124,8 @@ public final class MountCommand implements CliCommand {
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
         Monitor monitor = HttpOption.open(http, fs.credentials(), 1);
-        AshlarMount mount = AshlarMount.start(fs, remote, target, options, timeout)) {
+        AshlarMount mount =
+            AshlarMount.start(fs, remote, target, options, timeout, in.has("writeback"))) {
       if (monitor != null) {
         mount.observe(monitor.metrics().mount(target.normalize().toString()));
         monitor.addGateway(fs, config.masters());

@@ -31,7 +31,10 @@ public final class UmountCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "Also works while the cluster is unreachable, and after the mount's process has died.\n";
+    return """
+    Waits for the queued changes of --writeback, unless --force is given. Otherwise it also works
+    while the cluster is unreachable, and after the mount's process has died.
+    """;
   }
 
   @Override
@@ -48,12 +51,16 @@ public final class UmountCommand implements CliCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     Path target = MountCommand.mountPoint(in);
-    KernelMount.at(target)
-        .filter(mount -> mount.type().equals(AshlarMount.TYPE))
-        .orElseThrow(() ->
-            new FailedException(
-                target + " is not an Ashlar mount; 'findmnt -t fuse.ashlar' lists them"))
-        .unmount(in.has("force"));
+    KernelMount mount =
+        KernelMount.at(target)
+            .filter(found -> found.type().equals(AshlarMount.TYPE))
+            .orElseThrow(() ->
+                new FailedException(
+                    target + " is not an Ashlar mount; 'findmnt -t fuse.ashlar' lists them"));
+    if (!in.has("force")) {
+      AshlarMount.sync(target);
+    }
+    mount.unmount(in.has("force"));
     return ExitCode.GOOD;
   }
 }

@@ -6,8 +6,10 @@ import java.io.IOException;
 public interface DirectoryOperations {
   /** An open directory, used by one thread at a time. */
   interface Cursor {
-    /** Adds the entries that follow the first {@code offset}; none at the end. */
+    /** Adds the entries that follow the one with this offset, or all for 0; none at the end. */
     void read(long offset, DirectoryReply reply) throws IOException;
+
+    default void close() throws IOException {}
   }
 
   Cursor opendir(long node) throws IOException;

@@ -25,20 +25,35 @@ public final class DirectoryReply {
     return out.remaining() / (entryBytes + DIRENT_BYTES + Long.BYTES);
   }
 
-  /** Returns false if the entry does not fit. Only the type bits of the mode count. */
+  public boolean fits(String name) {
+    return entryBytes + DIRENT_BYTES + padded(FileNames.toBytes(name)) <= out.remaining();
+  }
+
+  private static int padded(byte[] name) {
+    return Math.ceilDiv(name.length, Long.BYTES) * Long.BYTES;
+  }
+
+  /**
+   * Gives the entry the offset after that of the previous one. Returns false if it does not fit.
+   */
   public boolean add(String name, long ino, int mode, @Nullable NodeInfo info) {
-    byte[] bytes = FileNames.toBytes(name);
-    int padded = Math.ceilDiv(bytes.length, Long.BYTES) * Long.BYTES;
-    if (entryBytes + DIRENT_BYTES + padded > out.remaining()) {
-      return false;
+    boolean fits = fits(name);
+    if (fits) {
+      add(name, offset + 1, ino, mode, info);
     }
+    return fits;
+  }
+
+  /** Adds an entry that {@link #fits}. Only the type bits of the mode count. */
+  public void add(String name, long entryOffset, long ino, int mode, @Nullable NodeInfo info) {
+    byte[] bytes = FileNames.toBytes(name);
+    offset = entryOffset;
     if (entryBytes > 0 && info != null) {
       encoder.entry(out, info);
     } else {
       out.put(new byte[entryBytes]);
     }
-    out.putLong(ino).putLong(++offset).putInt(bytes.length).putInt(mode >> 12);
-    out.put(Arrays.copyOf(bytes, padded));
-    return true;
+    out.putLong(ino).putLong(offset).putInt(bytes.length).putInt(mode >> 12);
+    out.put(Arrays.copyOf(bytes, padded(bytes)));
   }
 }

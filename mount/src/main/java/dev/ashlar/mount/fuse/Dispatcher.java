@@ -26,11 +26,14 @@ final class Dispatcher {
 
   private static final int ASYNC_READ = 1;
   private static final int POSIX_LOCKS = 1 << 1;
+  private static final int EXPORT_SUPPORT = 1 << 4;
   private static final int BIG_WRITES = 1 << 5;
+  private static final int DONT_MASK = 1 << 6;
   private static final int FLOCK_LOCKS = 1 << 10;
   private static final int DO_READDIRPLUS = 1 << 13;
   private static final int ASYNC_DIO = 1 << 15;
   private static final int PARALLEL_DIROPS = 1 << 18;
+  private static final int POSIX_ACL = 1 << 20;
   private static final int MAX_PAGES = 1 << 22;
   private static final int CACHE_SYMLINKS = 1 << 23;
   private static final int HANDLE_KILLPRIV_V2 = 1 << 28;
@@ -77,9 +80,11 @@ final class Dispatcher {
       case INIT -> init(in, out);
       case DESTROY -> {}
       case LOOKUP -> encoder.entry(out, names.lookup(node, in.name(0)));
-      case MKDIR -> encoder.entry(out, names.mkdir(in.newNode(8, in.intAt(0))));
-      case MKNOD -> encoder.entry(out, names.mknod(in.newNode(16, in.intAt(0)), in.intAt(4)));
-      case SYMLINK -> encoder.entry(out, names.symlink(in.newNode(0, 0777), in.text(in.after(0))));
+      case MKDIR -> encoder.entry(out, names.mkdir(in.newNode(8, in.intAt(0), in.intAt(4))));
+      case MKNOD ->
+          encoder.entry(out, names.mknod(in.newNode(16, in.intAt(0), in.intAt(8)), in.intAt(4)));
+      case SYMLINK ->
+          encoder.entry(out, names.symlink(in.newNode(0, 0777, 0), in.text(in.after(0))));
       case LINK -> encoder.entry(out, names.link(in.longAt(0), node, in.name(8)));
       case READLINK -> out.put(FileNames.toBytes(names.readlink(node)));
       case UNLINK -> names.unlink(node, in.name(0));
@@ -90,7 +95,7 @@ final class Dispatcher {
       case GETATTR -> encoder.attributes(out, fs.attributes().getattr(node));
       case SETATTR -> encoder.attributes(out, fs.attributes().setattr(node, update(in)));
       case STATFS -> encoder.capacity(out, fs.attributes().statfs());
-      case CREATE -> create(in, out);
+      case CREATE, TMPFILE -> create(in, out);
       case OPEN -> encoder.opened(out, files.open(node, in.intAt(0)));
       case READ ->
           out.position(
@@ -105,7 +110,7 @@ final class Dispatcher {
       case OPENDIR -> opendir(node, out);
       case READDIR, READDIRPLUS -> readdir(in, out);
       case FSYNCDIR -> fs.directories().fsyncdir(node);
-      case RELEASEDIR -> cursors.remove(in.longAt(0));
+      case RELEASEDIR -> Objects.requireNonNull(cursors.remove(in.longAt(0))).close();
       case GETXATTR ->
           encoder.xattr(out, supported(fs.xattrs()).get(node, in.text(8)), in.intAt(0));
       case SETXATTR -> setxattr(in);
@@ -148,6 +153,12 @@ final class Dispatcher {
     if (fs.features().contains(FuseFileSystem.Feature.ASYNC_DIRECT_IO)) {
       wanted |= ASYNC_DIO;
     }
+    if (fs.features().contains(FuseFileSystem.Feature.ACLS)) {
+      wanted |= POSIX_ACL | DONT_MASK;
+    }
+    if (fs.features().contains(FuseFileSystem.Feature.FILE_HANDLES)) {
+      wanted |= EXPORT_SUPPORT;
+    }
     out.putInt(MAJOR).putInt(Math.min(in.intAt(4), MINOR));
     out.putInt(in.intAt(8)).putInt(in.intAt(12) & wanted);
     out.putShort(MAX_BACKGROUND).putShort(CONGESTION_THRESHOLD).putInt(FuseDevice.MAX_IO_BYTES);
@@ -171,7 +182,11 @@ final class Dispatcher {
   }
 
   private void create(FuseRequest in, ByteBuffer out) throws IOException {
-    FileOperations.CreateReply created = files.create(in.newNode(16, in.intAt(4)), in.intAt(0));
+    NewNode node = in.newNode(16, in.intAt(4), in.intAt(8));
+    FileOperations.CreateReply created =
+        in.opcode() == Opcode.CREATE
+            ? files.create(node, in.intAt(0))
+            : files.createUnnamed(node, in.intAt(0));
     encoder.entry(out, created.info());
     encoder.opened(out, created.open());
   }

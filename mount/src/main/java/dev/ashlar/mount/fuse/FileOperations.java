@@ -24,6 +24,11 @@ public interface FileOperations {
 
   CreateReply create(NewNode node, int flags) throws IOException;
 
+  /** For O_TMPFILE. The node's name has no meaning. */
+  default CreateReply createUnnamed(NewNode node, int flags) throws IOException {
+    throw new Errno(Errno.ENOSYS, "tmpfile");
+  }
+
   OpenReply open(long node, int flags) throws IOException;
 
   /** Returns the bytes read, fewer only at the end of the file. */

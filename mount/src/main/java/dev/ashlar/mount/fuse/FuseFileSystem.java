@@ -32,6 +32,13 @@ public record FuseFileSystem(
     READDIRPLUS,
     /** The file system clears setuid and setgid bits, which saves a request per write. */
     CLEARS_SETID,
+    /**
+     * The kernel enforces access control lists. The file system applies the umask or a default
+     * list.
+     */
+    ACLS,
+    /** Lookups of "." and ".." work for any node, as open_by_handle_at(2) needs. */
+    FILE_HANDLES,
     /** A signal to the caller may interrupt the thread of its operation. */
     INTERRUPTS,
     /** Direct I/O runs in parallel. Safe only for files that bypass the page cache. */

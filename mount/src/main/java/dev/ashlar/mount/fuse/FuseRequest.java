@@ -30,9 +30,13 @@ record FuseRequest(MemorySegment bytes) {
     return bytes.get(JAVA_INT, 32);
   }
 
-  NewNode newNode(long nameAt, int mode) {
-    return new NewNode(
-        node(), name(nameAt), mode, bytes.get(JAVA_INT, 24), bytes.get(JAVA_INT, 28));
+  FuseCaller caller() {
+    return new FuseCaller(bytes.get(JAVA_INT, 24), bytes.get(JAVA_INT, 28), pid());
+  }
+
+  NewNode newNode(long nameAt, int mode, int umask) {
+    FuseCaller caller = caller();
+    return new NewNode(node(), name(nameAt), mode, umask, caller.uid(), caller.gid());
   }
 
   int intAt(long at) {

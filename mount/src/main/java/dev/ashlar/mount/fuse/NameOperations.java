@@ -7,6 +7,7 @@ import java.io.IOException;
 public interface NameOperations {
   int RENAME_NOREPLACE = 1;
   int RENAME_EXCHANGE = 2;
+  int RENAME_WHITEOUT = 4;
 
   NodeInfo lookup(long parent, String name) throws IOException;
 

@@ -46,7 +46,8 @@ enum Opcode {
   READDIRPLUS(44),
   RENAME2(45),
   LSEEK(46),
-  COPY_FILE_RANGE(47);
+  COPY_FILE_RANGE(47),
+  TMPFILE(51);
   private static final Map<Integer, Opcode> BY_NUMBER =
       Arrays.stream(values()).collect(Collectors.toUnmodifiableMap(op -> op.number, op -> op));
   private final int number;

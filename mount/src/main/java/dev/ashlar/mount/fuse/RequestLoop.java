@@ -120,7 +120,8 @@ final class RequestLoop {
     FuseObserver measuring = observer;
     long startNs = measuring == null ? 0 : System.nanoTime();
     running.begin(request);
-    int error = dispatch(request, out);
+    int error =
+        ScopedValue.where(FuseCaller.CURRENT, request.caller()).call(() -> dispatch(request, out));
     boolean interrupted = running.end(request);
     if (error != 0) {
       out.position(FuseDevice.OUT_HEADER);

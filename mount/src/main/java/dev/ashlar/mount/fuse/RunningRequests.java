@@ -1,9 +1,6 @@
 package dev.ashlar.mount.fuse;
 
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import dev.ashlar.mount.linux.ProcFs;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,8 +14,6 @@ import java.util.concurrent.TimeUnit;
 final class RunningRequests {
   private static final long CHECK_MS = 200;
   private static final long GRACE_MS = 10_000;
-  private static final long SIGKILL_MASK = 1 << 8;
-  private static final String PENDING = "SigPnd:";
 
   private record Running(Thread thread, Opcode opcode, int pid) {}
 
@@ -48,7 +43,7 @@ final class RunningRequests {
     boolean sync = request.opcode == Opcode.FSYNC || request.opcode == Opcode.FLUSH;
     if (request.opcode == Opcode.SETLKW
         || (waitedMs >= GRACE_MS && !sync)
-        || (waitedMs > 0 && isBeingKilled(request.pid))) {
+        || (waitedMs > 0 && ProcFs.isBeingKilled(request.pid))) {
       interrupt(unique);
     } else {
       CompletableFuture.delayedExecutor(CHECK_MS, TimeUnit.MILLISECONDS)
@@ -68,19 +63,5 @@ final class RunningRequests {
 
   void interruptAll() {
     running.keySet().forEach(this::interrupt);
-  }
-
-  /** The kernel marks a thread that got a fatal signal with a pending SIGKILL. */
-  private static boolean isBeingKilled(int pid) {
-    try {
-      return Files.readAllLines(Path.of("/proc/" + pid + "/status"), StandardCharsets.ISO_8859_1)
-          .stream()
-          .filter(line -> line.startsWith(PENDING))
-          .anyMatch(line ->
-              (Long.parseUnsignedLong(line.substring(PENDING.length()).strip(), 16) & SIGKILL_MASK)
-                  != 0);
-    } catch (IOException e) {
-      return false; // in another PID namespace
-    }
   }
 }

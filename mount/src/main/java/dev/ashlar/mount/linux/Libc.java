@@ -63,6 +63,8 @@ public final class Libc {
   private static final MethodHandle MOUNT =
       downcall("mount", false, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, ADDRESS);
   private static final MethodHandle UMOUNT = downcall("umount2", false, ADDRESS, JAVA_INT);
+  private static final MethodHandle GETXATTR =
+      downcall("getxattr", true, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG);
   private static final MethodHandle GETEUID = downcall("geteuid", false);
 
   private Libc() {}
@@ -265,5 +267,16 @@ public final class Libc {
 
   public static void unmount(Path target, int flags) {
     call("umount " + target, target, (errno, p) -> (int) UMOUNT.invokeExact(errno, p, flags));
+  }
+
+  /** Asks for an extended attribute, and ignores its value. */
+  public static void probeXattr(Path path, String name) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = text(arena, name);
+      call(
+          "getxattr",
+          path,
+          (errno, file) -> (long) GETXATTR.invokeExact(errno, file, text, MemorySegment.NULL, 0L));
+    }
   }
 }

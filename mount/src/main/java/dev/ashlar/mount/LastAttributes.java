@@ -1,0 +1,60 @@
+package dev.ashlar.mount;
+
+import dev.ashlar.mount.linux.Errno;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.SequencedMap;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last attributes that the kernel got for each inode. They answer for a removed one that is
+ * still in use: the masters keep only regular files, and the kernel does not tell when it opens a
+ * FIFO, a device or a path. Thread-safe.
+ */
+@NullMarked
+final class LastAttributes {
+  private static final int MAX_INODES = 65_536;
+
+  private record Open(@Nullable Attr attr, int count) {}
+
+  // Special files have their own table, so that a walk of a large tree does not displace them.
+  private final SequencedMap<Long, Attr> ordinary = new LinkedHashMap<>();
+  private final SequencedMap<Long, Attr> special = new LinkedHashMap<>();
+  private final Map<Long, Open> openDirectories = new HashMap<>();
+
+  synchronized void put(Attr attr) {
+    SequencedMap<Long, Attr> table = NodeType.of(attr).isSpecial() ? special : ordinary;
+    table.putLast(attr.inode(), attr);
+    if (table.size() > MAX_INODES) {
+      table.pollFirstEntry();
+    }
+    openDirectories.computeIfPresent(attr.inode(), (_, open) -> new Open(attr, open.count));
+  }
+
+  synchronized void opened(long directory) {
+    openDirectories.merge(
+        directory,
+        new Open(ordinary.get(directory), 1),
+        (open, _) -> new Open(open.attr, open.count + 1));
+  }
+
+  synchronized void closed(long directory) {
+    openDirectories.computeIfPresent(
+        directory, (_, open) -> open.count == 1 ? null : new Open(open.attr, open.count - 1));
+  }
+
+  /** The attributes of an inode that no longer exists. Fails with ESTALE if they are forgotten. */
+  synchronized Attr ofRemoved(long inode) {
+    Open open = openDirectories.get(inode);
+    Attr last = open != null ? open.attr : special.getOrDefault(inode, ordinary.get(inode));
+    if (last == null) {
+      throw new Errno(Errno.ESTALE, "inode " + inode);
+    }
+    return Attrs.links(last, 0, last.changedNs());
+  }
+}

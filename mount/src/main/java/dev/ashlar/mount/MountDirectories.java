@@ -1,0 +1,23 @@
+package dev.ashlar.mount;
+
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.mount.fuse.DirectoryOperations;
+import java.io.IOException;
+import org.jspecify.annotations.NullMarked;
+import org.lmdbjava.Cursor;
+
+/** Opens and syncs directories. */
+@NullMarked
+record MountDirectories(PosixFileSystem posix, Inodes inodes, PathGuard paths, MountVolumes volumes)
+    implements DirectoryOperations {
+  @Override
+  public Cursor opendir(long node) throws IOException {
+    paths.check(inodes.inode(node));
+    return new DirectoryCursor(posix, inodes, volumes, inodes.inode(node));
+  }
+
+  @Override
+  public void fsyncdir(long node) throws IOException {
+    ErrorNumbers.syncing(posix::sync);
+  }
+}

@@ -1,0 +1,65 @@
+package dev.ashlar.mount.linux;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** Facts about a thread that FUSE requests do not carry. A thread that cannot be seen has none. */
+@NullMarked
+public final class ProcFs {
+  private static final long SIGKILL_MASK = 1 << 8;
+  private static final long RWF_NOAPPEND = 0x20;
+  private static final String PWRITEV2 =
+      System.getProperty("os.arch").equals("amd64") ? "328" : "287";
+
+  /** A thread that has sent a request goes to sleep a moment later. */
+  private static final int MAX_READS = 100;
+
+  private static final long PAUSE_NS = 100_000;
+
+  private ProcFs() {}
+
+  /** The kernel marks a thread that got a fatal signal with a pending SIGKILL. */
+  public static boolean isBeingKilled(int pid) {
+    return status(pid, "SigPnd:")
+        .anyMatch(mask -> (Long.parseUnsignedLong(mask, 16) & SIGKILL_MASK) != 0);
+  }
+
+  public static boolean hasSupplementaryGroup(int pid, int gid) {
+    return status(pid, "Groups:").anyMatch(Integer.toUnsignedString(gid)::equals);
+  }
+
+  /** Whether a thread waits in pwritev2(2) with RWF_NOAPPEND. Needs the right to trace it. */
+  public static boolean writesWithoutAppend(int pid) {
+    String call = read(pid, "syscall");
+    for (int i = 1; i < MAX_READS && call.equals("running"); i++) {
+      LockSupport.parkNanos(PAUSE_NS);
+      call = read(pid, "syscall");
+    }
+    String[] words = call.split(" ", -1); // the number, then six arguments
+    return words.length > 6
+        && words[0].equals(PWRITEV2)
+        && (Long.parseUnsignedLong(words[6].substring(2), 16) & RWF_NOAPPEND) != 0;
+  }
+
+  private static Stream<String> status(int pid, String field) {
+    return read(pid, "status")
+        .lines()
+        .filter(line -> line.startsWith(field))
+        .flatMap(line -> Stream.of(line.substring(field.length()).strip().split(" ", -1)));
+  }
+
+  private static String read(int pid, String file) {
+    try {
+      return new String(
+              Files.readAllBytes(Path.of("/proc/" + pid, file)), StandardCharsets.ISO_8859_1)
+          .strip();
+    } catch (IOException e) {
+      return ""; // it has ended, is in another PID namespace, or belongs to another user
+    }
+  }
+}
