@@ -4,7 +4,6 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.DirectoryOperations;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
-import org.lmdbjava.Cursor;
 
 /** Opens and syncs directories. */
 @NullMarked
