@@ -309,7 +309,7 @@ public final class Leader {
 
   private boolean isShortOfSpace(Topology topology) {
     MasterReply.Space space = topology.space(liveness);
-    return space.usableFreeBytes() < space.usableBytes() / 5;
+    return space.usableFreeBytes() < space.usableBytes() / 20;
   }
 
   /** Extends leases and heartbeat deadlines by the time for which this process was paused. */

@@ -92,8 +92,10 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
     if (delegations.isEmpty() || leader.rollback().held()) {
       return;
     }
-    if (restricted != null) {
-      requirePermission(query);
+    if (restricted != null
+        && metadata.read(txn ->
+            delegations.stream().anyMatch(row -> Delegations.isLapsed(new Tables(txn), row)))) {
+      requirePermission(query); // revoking loses data
     }
     for (Delegations.Row row : delegations) {
       if (metadata.read(txn -> Delegations.needsRecall(new Tables(txn), row))) {

@@ -179,6 +179,7 @@ public final class MetadataState {
       case PosixLogCommand.Lapse m -> new LeaseGrace(c).setLapsed(m.clientLease(), true);
       case PosixLogCommand.DropLapsedHolds m -> new LeaseGrace(c).dropHolds(m);
       case PosixLogCommand.RecallDelegation m -> new Delegations(c).recall(m.end());
+      case PosixLogCommand.RevokeDelegation m -> new Delegations(c).revokeIfStuck(m);
       case LogCommand.RegisterServer m -> cluster.registerServer(m);
       case LogCommand.RegisterDisk m -> cluster.registerDisk(m);
       case LogCommand.SetDiskState m -> cluster.setDiskState(m);

@@ -17,4 +17,8 @@ public sealed interface PosixLogCommand extends LogCommand.Posix {
   /** Recalls a delegation that a query has met, or revokes it if its lease has lapsed. */
   @Tag(3004)
   record RecallDelegation(long end) implements PosixLogCommand {}
+
+  /** Revokes a recalled delegation, unless it has committed an operation after {@code sequence}. */
+  @Tag(3005)
+  record RevokeDelegation(long end, long sequence) implements PosixLogCommand {}
 }

@@ -87,14 +87,18 @@ final class Sessions {
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          ErrorReply recalled = new Delegations(changes).clearWay(c.client(), command);
-          ErrorReply retry =
-              recalled != null ? recalled : new LeaseGrace(changes).clearWay(command);
+          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, true);
+          ErrorReply retry = revoked != null ? revoked : new LeaseGrace(changes).clearWay(command);
           return retry != null
               ? retry
               : MetadataState.applyClientCommand(changes, c.client(), command);
         };
-    return guard == null ? apply.apply(c.command()) : guard.apply(c.command(), apply);
+    if (guard == null) {
+      return apply.apply(c.command());
+    }
+    // The permissions may depend on operations that are still queued.
+    ErrorReply recalled = new Delegations(changes).clearWay(c.client(), c.command(), false);
+    return recalled != null ? recalled : guard.apply(c.command(), apply);
   }
 
   private static Message withoutSession(ClientCommand c, Supplier<Changes> begin) {

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -529,5 +530,61 @@ class PermissionsTest {
 
   private static Command rename(long parent, String name, long newParent, String newName) {
     return new Command.Rename(parent, name, newParent, newName, false, false);
+  }
+
+  private PosixReply.Delegated delegate(long parent, int mode) {
+    long lease = ((PosixReply.Granted) ok(ROOT, new PosixCommand.OpenClientLease())).token();
+    return (PosixReply.Delegated)
+        ok(
+            ROOT,
+            new PosixCommand.Delegate(
+                new PosixCommand.Hold(lease, 1), new Command.Mkdir(parent, "new", mode, 0, 0)));
+  }
+
+  @Test
+  void aDelegationIsRecalledBeforeItsPermissionsDecide() {
+    long root = delegate(tmp, 0700).directory().inode();
+    assertEquals(Delegations.RECALLED, send(BOB, new Command.Mknod(root, "f", 0644, 0, 0, "")));
+  }
+
+  @Test
+  void aPackWaitsForARecall() {
+    long root = delegate(app, 0755).directory().inode();
+    Command.PackedFile file =
+        new Command.PackedFile(new Command.Link(root, "f", true), 0644, 0, 0, "", 0, 0, 0);
+    assertEquals(
+        Delegations.RECALLED,
+        send(
+            APP,
+            new Command.CommitPack(0, 0, List.of(), List.of(file), List.of(), false, new long[0])));
+  }
+
+  @Test
+  void reservedInodeNumbersCannotBeLocked() {
+    long future = delegate(vault, 0700).directory().inode() + 5;
+    long lease = ((PosixReply.Granted) ok(BOB, new PosixCommand.OpenClientLease())).token();
+    World.refused(
+        ErrorCode.NOT_FOUND,
+        send(
+            BOB,
+            new PosixCommand.SetLocks(
+                lease,
+                new PosixCommand.LockKey(future, true, 1),
+                0,
+                List.of(new PosixCommand.LockRange(0, Long.MAX_VALUE, true)))));
+  }
+
+  @Test
+  void anOpenFileCannotBeLinkedBackIntoASubtree() {
+    long file = mknod(APP, app, "f", 0600);
+    long lease = ((PosixReply.Granted) ok(APP, new PosixCommand.OpenClientLease())).token();
+    ok(
+        APP,
+        new PosixCommand.HoldFile(
+            new PosixCommand.Hold(lease, 1), file, PosixCommand.LeaseWish.NONE, 0, new long[0]));
+    ok(ROOT, rename(app, "f", vault, "f"));
+    ok(APP, chmod(file, 0400));
+    denied(APP, new Command.HardLink(file, app, "back"));
+    denied(APP, new Command.BreakLease(file, "user.a", new byte[0]));
   }
 }

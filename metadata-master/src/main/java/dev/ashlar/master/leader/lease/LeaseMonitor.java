@@ -55,6 +55,7 @@ public final class LeaseMonitor {
   private final Map<Long, Long> leases = new HashMap<>();
   private final LogClock logClock;
   private final ReadPins pins;
+  private final StuckRecalls stuckRecalls;
   private final Map<Long, Long> clients = new HashMap<>();
 
   /** When the grace period of each expired client lease began. */
@@ -72,6 +73,7 @@ public final class LeaseMonitor {
     sessionNs = timing.sessionTimeout().toNanos();
     logClock = new LogClock(termNs, clock, wallNs);
     pins = new ReadPins(termNs, clock);
+    stuckRecalls = new StuckRecalls(metadata);
     beganNs = clock.getAsLong();
     leasesReadNs = beganNs - termNs;
     sessionsCheckedNs = beganNs;
@@ -148,6 +150,7 @@ public final class LeaseMonitor {
     if (now - leasesReadNs >= termNs / 4) {
       leasesReadNs = now;
       trackOpenLeases(metadata.read(txn -> new SessionQueries(txn).leases()), now);
+      stuckRecalls.run(now);
     }
     long[] expired = expired(now, spaceIsShort);
     if (expired.length > 0) {

@@ -27,7 +27,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
     InodeRow row = permissions.visible(m.inode());
     Attr old = row.attr();
     if (!isAllowedToWriters(m, old) || !permissions.mayUse(m.inode(), Mode.WRITE)) {
-      permissions.requireOwner(row, "change its attributes");
+      permissions.requireOwnerToChange(row, "change its attributes");
     }
     if (caller.uid() == 0) {
       return m;
@@ -101,7 +101,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
             ? (row.attr().mode() & Mode.STICKY) != 0
             : NodeType.of(row.attr()) != NodeType.FILE;
     if (system || shared) {
-      permissions.requireOwner(row, "change this attribute");
+      permissions.requireOwnerToChange(row, "change this attribute");
     }
     if (!system) {
       permissions.require(inode, Mode.WRITE);

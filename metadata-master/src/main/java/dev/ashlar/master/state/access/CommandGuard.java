@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.access;
 
 import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -224,7 +225,11 @@ public final class CommandGuard {
   /** Unlocking is always allowed, and so are locks on a deleted file. */
   private Message setLocks(PosixCommand.SetLocks m, Function<Command, Message> execute) {
     long inode = m.key().inode();
-    if (!m.ranges().isEmpty() && (c.inode(inode) != null || inode >= c.cluster().nextInode())) {
+    boolean deleted =
+        c.inode(inode) == null
+            && inode < c.cluster().nextInode()
+            && !Delegations.isUnused(c, inode);
+    if (!m.ranges().isEmpty() && !deleted) {
       requireOpenable(inode);
       if (!m.key().flock() && m.ranges().stream().anyMatch(PosixCommand.LockRange::exclusive)) {
         permissions.requireUse(inode, Mode.WRITE);
@@ -254,11 +259,13 @@ public final class CommandGuard {
         refused.put(i, new MasterReply.PackedOutcome(null, refusal.reply()));
       }
     }
-    MasterReply.Packed packed =
-        (MasterReply.Packed)
-            execute.apply(
-                new Command.CommitPack(
-                    m.inode(), m.epoch(), m.chunks(), permitted, List.of(), m.next(), m.groups()));
+    Message reply =
+        execute.apply(
+            new Command.CommitPack(
+                m.inode(), m.epoch(), m.chunks(), permitted, List.of(), m.next(), m.groups()));
+    if (!(reply instanceof MasterReply.Packed packed)) {
+      return reply;
+    }
     List<MasterReply.PackedOutcome> outcomes = new ArrayList<>(packed.outcomes());
     refused.forEach(outcomes::add);
     return new MasterReply.Packed(outcomes, packed.next());

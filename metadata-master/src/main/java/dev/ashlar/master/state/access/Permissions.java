@@ -135,8 +135,7 @@ public final class Permissions {
   /** Whether the caller has the rights of the inode's owner. */
   boolean owns(InodeRow row) {
     boolean owner = caller.uid() == 0 || caller.uid() == row.attr().uid();
-    return anyName(row, name -> grants(name, Mode.WRITE, owner), owner)
-        || (owner && Grants.any(t, caller, row.attr().inode(), STAT));
+    return anyName(row, name -> grants(name, Mode.WRITE, owner), owner);
   }
 
   /**
@@ -209,6 +208,14 @@ public final class Permissions {
               : limits());
     }
     return entry;
+  }
+
+  /** Like fchmod, also passes for an owner who has the file open and can no longer reach it. */
+  void requireOwnerToChange(InodeRow row, String action) {
+    boolean owner = caller.uid() == 0 || caller.uid() == row.attr().uid();
+    if (!owner || !Grants.any(t, caller, row.attr().inode(), STAT)) {
+      requireOwner(row, action);
+    }
   }
 
   void requireOwner(InodeRow row, String action) {

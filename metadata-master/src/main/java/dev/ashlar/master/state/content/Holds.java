@@ -192,8 +192,10 @@ public final class Holds {
   /** The ids of up to {@code limit} holds of a client lease that keep files without a name. */
   public static long[] ofUnlinkedFiles(Tables t, long clientLease, int limit) {
     return t.all(HeldFile.class, Table.CLIENT_HOLDS.key(clientLease)).stream()
-        .filter(
-            held -> t.inode(held.row().inode) instanceof InodeRow file && file.attr().links() == 0)
+        .filter(held -> {
+          InodeRow file = t.inode(held.row().inode);
+          return file != null && file.attr().links() == 0;
+        })
         .limit(limit)
         .mapToLong(held -> Keys.number(held.key(), 1))
         .toArray();

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Namespace;
@@ -84,15 +85,36 @@ public final class Delegations {
 
   /** The delegation that includes an inode. */
   public static Optional<Row> covering(Tables t, long inode) {
+    return firstEndingAfter(t, inode).filter(row -> row.covers(inode));
+  }
+
+  /** Whether a delegation may yet create an inode with this number. */
+  public static boolean isUnused(Tables t, long inode) {
+    return firstEndingAfter(t, inode).filter(row -> inode >= row.next).isPresent();
+  }
+
+  private static Optional<Row> firstEndingAfter(Tables t, long inode) {
     return t.page(Row.class, Table.DELEGATIONS.key(), Table.DELEGATIONS.key(inode), 1).stream()
         .map(Tables.Found::row)
-        .filter(row -> row.covers(inode))
         .findFirst();
+  }
+
+  /** The delegations that another client waits for. */
+  public static List<Row> recalled(Tables t) {
+    return t.all(Row.class, Table.DELEGATIONS.key()).stream()
+        .map(Tables.Found::row)
+        .filter(row -> Holds.isRecalled(t, row.hold))
+        .toList();
+  }
+
+  /** Whether a recall would revoke the delegation. */
+  public static boolean isLapsed(Tables t, Row row) {
+    return LeaseGrace.isLapsed(t, row.hold.clientLease());
   }
 
   /** Whether {@link #recall} would change anything. */
   public static boolean needsRecall(Tables t, Row row) {
-    return !Holds.isRecalled(t, row.hold) || LeaseGrace.isLapsed(t, row.hold.clientLease());
+    return !Holds.isRecalled(t, row.hold) || isLapsed(t, row);
   }
 
   private @Nullable Row of(Hold hold) {
@@ -154,9 +176,11 @@ public final class Delegations {
   }
 
   /**
-   * Recalls the delegation that a permitted command would disturb. Returns null if there is none.
+   * Recalls the delegations that a command would disturb. Returns null if there are none.
+   *
+   * @param permitted if not, lapsed delegations are left alone, because revoking them loses data
    */
-  public @Nullable ErrorReply clearWay(long client, Command command) {
+  public @Nullable ErrorReply clearWay(long client, Command command, boolean permitted) {
     if (!c.isBounded() || !any(c)) {
       return null;
     }
@@ -175,7 +199,12 @@ public final class Delegations {
                 .map(Tables.Found::row)
                 .filter(row -> Arrays.stream(row.ancestors).anyMatch(targets.subtrees()::contains));
     List<Long> ends =
-        Stream.of(byName, byInode, below).flatMap(rows -> rows).map(Row::end).distinct().toList();
+        Stream.of(byName, byInode, below)
+            .flatMap(rows -> rows)
+            .filter(row -> permitted || !isLapsed(c, row))
+            .map(Row::end)
+            .distinct()
+            .toList();
     ends.forEach(this::recall);
     return ends.isEmpty() ? null : RECALLED;
   }
@@ -185,12 +214,23 @@ public final class Delegations {
     if (row == null || row.first == row.next) {
       return;
     }
-    if (LeaseGrace.isLapsed(c, row.hold.clientLease())) {
-      holds.drop(row.hold);
-      new LeaseGrace(c).recordRevoked(row.hold.clientLease(), end);
+    if (isLapsed(c, row)) {
+      revoke(row);
     } else if (!Holds.isRecalled(c, row.hold)) {
       holds.recall(row.hold, c.nextEpoch());
     }
+  }
+
+  public void revokeIfStuck(PosixLogCommand.RevokeDelegation m) {
+    Row row = c.get(Row.class, Table.DELEGATIONS.key(m.end()));
+    if (row != null && row.sequence == m.sequence() && Holds.isRecalled(c, row.hold)) {
+      revoke(row);
+    }
+  }
+
+  private void revoke(Row row) {
+    holds.drop(row.hold);
+    new LeaseGrace(c).recordRevoked(row.hold.clientLease(), row.end);
   }
 
   /** Checks and applies one operation. A refusal changes nothing. */

@@ -97,7 +97,12 @@ public final class LeaseGrace {
     if (isLapsed(c, m.clientLease())) {
       Arrays.stream(m.ids())
           .limit(c.budget())
-          .forEach(id -> new Holds(c).drop(new PosixCommand.Hold(m.clientLease(), id)));
+          .mapToObj(id -> new PosixCommand.Hold(m.clientLease(), id))
+          .filter(hold -> Holds.target(c, hold) != 0)
+          .forEach(hold -> {
+            recordRevoked(m.clientLease(), Holds.target(c, hold));
+            new Holds(c).drop(hold);
+          });
     }
   }
 

@@ -41,10 +41,12 @@ public final class PosixCommands {
       case PosixCommand.OpenClientLeaseWithGrace m ->
           new PosixReply.Granted(new LeaseGrace(c).open(client, m.graceSeconds()), null);
       case PosixCommand.ResumeClientLease m -> {
+        c.requireLevel(FeatureLevel.STEPWISE, "Resuming a lease");
         ClientLeases.require(c, m.clientLease(), client);
         yield new LeaseGrace(c).resume(m.clientLease());
       }
       case PosixCommand.UrgeRecall m -> {
+        c.requireLevel(FeatureLevel.STEPWISE, "An urgent recall");
         ClientLeases.require(c, m.hold().clientLease(), client);
         holds.urgeRecall(m.hold(), m.inode());
         yield new MasterReply.Done();
@@ -54,6 +56,7 @@ public final class PosixCommands {
         yield new Delegations(c).delegate(client, m, namespace);
       }
       case PosixCommand.ReturnDelegation m -> {
+        c.requireLevel(FeatureLevel.STEPWISE, "Returning a delegation");
         ClientLeases.require(c, m.hold().clientLease(), client);
         new Delegations(c).giveBack(m.hold());
         yield new MasterReply.Done();

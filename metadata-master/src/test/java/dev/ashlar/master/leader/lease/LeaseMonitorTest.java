@@ -7,13 +7,20 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
+import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
+import dev.ashlar.master.state.posix.Delegations;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -194,5 +201,34 @@ final class LeaseMonitorTest {
 
   private int sessions() {
     return metadata.read(txn -> new SessionQueries(txn).sessions(0, 10)).size();
+  }
+
+  @Test
+  void aDelegationThatIsNeverReturnedIsRevoked() throws Exception {
+    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST));
+    long lease = ((PosixReply.Granted) submit(7, new PosixCommand.OpenClientLease())).token();
+    long end =
+        ((PosixReply.Delegated)
+                submit(
+                    7,
+                    new PosixCommand.Delegate(
+                        new PosixCommand.Hold(lease, 1), new Command.Mkdir(1, "d", 0755, 0, 0))))
+            .end();
+    for (int minute = 0; minute < 31; minute++) {
+      assertTrue(isAnythingDelegated(), "minute " + minute);
+      if (minute == 20) {
+        metadata.proposeAndWait(new PosixLogCommand.RecallDelegation(end));
+      }
+      for (int i = 0; i < 6; i++) {
+        leases.renew(7, new long[] {lease}, new long[0], new long[0]);
+        pass(10);
+      }
+    }
+    assertFalse(isAnythingDelegated());
+    assertTrue(open(lease));
+  }
+
+  private boolean isAnythingDelegated() {
+    return metadata.read(txn -> Delegations.any(new Tables(txn)));
   }
 }
