@@ -33,7 +33,8 @@ class RoleTableTest {
           GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
-          CommittedLookup CommittedGetAttr CommittedReadDir
+          CommittedLookup CommittedGetAttr CommittedReadDir Query GetDeleted
+          OpenClientLeaseWithGrace ResumeClientLease
           """;
   private static final String WRITE =
       """
@@ -41,6 +42,7 @@ class RoleTableTest {
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
+      Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       """;
   private static final String SCAN =
       """
