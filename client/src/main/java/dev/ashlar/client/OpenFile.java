@@ -87,10 +87,8 @@ public final class OpenFile implements Closeable {
 
   /** Fills {@code target} up to the end of the file. Returns the bytes read, or -1 at the end. */
   public int read(long offset, ByteBuffer target) throws AshlarException {
-    OptionalInt local =
-        inMemory() instanceof MemoryHandle handle
-            ? handle.tryRead(offset, target)
-            : OptionalInt.empty();
+    MemoryHandle handle = inMemory();
+    OptionalInt local = handle == null ? OptionalInt.empty() : handle.tryRead(offset, target);
     if (local.isPresent()) {
       return local.getAsInt();
     }
@@ -123,9 +121,8 @@ public final class OpenFile implements Closeable {
 
   private OptionalLong tryWriteInMemory(@Nullable Long offset, ByteBuffer source)
       throws AshlarException {
-    return inMemory() instanceof MemoryHandle handle
-        ? handle.tryWrite(offset, source)
-        : OptionalLong.empty();
+    MemoryHandle handle = inMemory();
+    return handle == null ? OptionalLong.empty() : handle.tryWrite(offset, source);
   }
 
   /**
@@ -226,7 +223,7 @@ public final class OpenFile implements Closeable {
   private boolean syncQueue() throws AshlarException {
     checkOpen();
     boolean queued = memory != null && memory.tryFlush();
-    writeBack.sync(false);
+    writeBack.sync(inode());
     return queued;
   }
 

@@ -423,10 +423,18 @@ public final class PosixFileSystem implements Closeable {
    * loss.
    */
   public void sync() throws AshlarException {
-    writeBack.sync(true);
+    writeBack.syncAll();
   }
 
-  /** Like {@link #sync}, but leaves a loss or a full cluster for that to report. */
+  /**
+   * Like {@link #sync()}, but reports only a loss that affects one file or directory, as fsync
+   * does.
+   */
+  public void sync(long inode) throws AshlarException {
+    writeBack.sync(inode);
+  }
+
+  /** Like {@link #sync()}, but leaves a loss or a full cluster for that to report. */
   public void flush() throws AshlarException {
     writeBack.order(true);
   }
@@ -465,7 +473,7 @@ public final class PosixFileSystem implements Closeable {
   public void close() throws AshlarException {
     try (lease) {
       try {
-        writeBack.sync(true);
+        writeBack.syncAll();
       } finally {
         files.shutDown();
       }

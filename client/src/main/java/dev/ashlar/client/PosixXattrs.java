@@ -70,8 +70,9 @@ public final class PosixXattrs {
   public void set(long inode, String name, byte[] value, boolean create, boolean replace)
       throws AshlarException {
     Attr delegated = name.equals(Acl.ACCESS) && !replace ? writeBack.getattr(inode) : null;
+    Acl acl = delegated == null ? null : Acl.parse(value);
     if (delegated != null
-        && Acl.parse(value) instanceof Acl acl
+        && acl != null
         && acl.isMinimal()
         && writeBack.tryApply(
                 AttrChange.NONE.mode((delegated.mode() & 07000) | acl.mode()).toCommand(inode))

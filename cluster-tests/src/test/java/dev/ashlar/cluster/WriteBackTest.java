@@ -316,6 +316,7 @@ class WriteBackTest {
   @Test
   void aRevokedDelegationLeavesAPrefixAndIsReported() throws Exception {
     long root = a.mkdir(dir, "root", 0755, USER).inode();
+    OpenFile intact = a.open(put(b, dir, "intact", "text"), OpenMode.READ);
     put(a, root, "synced", "text");
     a.sync();
     wire.intercept((request, forward) ->
@@ -330,9 +331,22 @@ class WriteBackTest {
     reconnect();
     InProcessCluster.await("the revocation to be noticed", () -> !a.isDelegated(root));
     fails(ErrorCode.LEASE_LOST, () -> a.rename(dir, "root", dir, "complete", false, false));
+    try (intact) {
+      intact.force();
+    }
+    a.sync(dir);
+    fails(ErrorCode.LEASE_LOST, () -> a.sync(root));
+    a.sync(root);
     fails(ErrorCode.LEASE_LOST, a::sync);
     fails(ErrorCode.NOT_FOUND, () -> a.lookup(root, "queued"));
     put(a, root, "later", "text");
     a.sync();
+  }
+
+  @Test
+  void aFileThatIsLargerThanAChunkIsNotQueued() throws Exception {
+    fs.setxattr(dir, "ashlar.policy", "rs-2-1-64k-64k".getBytes(UTF_8), false, false);
+    String text = "x".repeat(200_000);
+    assertEquals(text, text(b, put(a, a.mkdir(dir, "root", 0755, USER).inode(), "f", text)));
   }
 }

@@ -17,6 +17,6 @@ record MountDirectories(PosixFileSystem posix, Inodes inodes, PathGuard paths, M
 
   @Override
   public void fsyncdir(long node) throws IOException {
-    ErrorNumbers.syncing(posix::sync);
+    ErrorNumbers.syncing(() -> posix.sync(inodes.inode(node)));
   }
 }

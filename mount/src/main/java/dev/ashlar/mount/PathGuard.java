@@ -7,6 +7,7 @@ import dev.ashlar.mount.fuse.KernelCache;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.NodeRequest.Link;
 import java.util.Arrays;
 import java.util.List;
@@ -76,8 +77,7 @@ final class PathGuard {
     Attr attr = result.attr();
     if (!names.takeGiven(directory, name)) {
       refuse(result.staleLinks());
-    } else if (attr != null
-        && !attr.isDirectory()
+    } else if ((attr == null || !attr.isDirectory())
         && names.wouldRefuse(result.staleLinks(), FuseCaller.current().pid())) {
       throw new Errno(
           Errno.ESTALE,
@@ -102,7 +102,8 @@ final class PathGuard {
   void expireStaleNames() {
     List<Link> cached = names.all();
     try {
-      expire(posix.staleLinks(cached));
+      // Beside a walk of a tree, asking about every name would prolong the lock.
+      expire(cached.size() > NodeRequest.MAX_LINKS ? cached : posix.staleLinks(cached));
     } catch (AshlarException e) {
       LOG.debug("Cannot check the cached names, so all expire: {}", e.getMessage());
       expire(cached);

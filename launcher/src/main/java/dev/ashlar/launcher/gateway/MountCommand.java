@@ -106,9 +106,8 @@ public final class MountCommand implements CliCommand {
             in.has("allow-other"),
             flags(in));
     HttpSettings http = HttpOption.read(in);
-    if (in.has("writeback")
-        && CredentialsOption.load(in) instanceof Credentials own
-        && Objects.requireNonNullElse(own.identity().uid(), 0) != 0) {
+    Credentials own = in.has("writeback") ? CredentialsOption.load(in) : null;
+    if (own != null && Objects.requireNonNullElse(own.identity().uid(), 0) != 0) {
       throw new UsageException(
           "--writeback needs credentials without a uid, because it cannot predict their permission checks");
     }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -68,6 +69,10 @@ final class DelegatedTree {
     roots.add(new Name(command.parent(), command.name()));
   }
 
+  Collection<Node> nodes() {
+    return nodes.values();
+  }
+
   void clear() {
     nodes.clear();
     roots.clear();
@@ -87,7 +92,10 @@ final class DelegatedTree {
       case Command.SetXattr m -> directory(m.inode()) != null;
       case PosixCommand.MakeSpecial m -> isAffectedBy(m.node());
       case PosixCommand.RenameWithWhiteout m -> isAffectedBy(m.rename());
-      case Command.SetAttr m -> find(m.inode()) instanceof Node node && !node.external;
+      case Command.SetAttr m -> {
+        Node node = find(m.inode());
+        yield node != null && !node.external;
+      }
       default -> false;
     };
   }

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.delegation;
 
 import dev.ashlar.client.internal.posix.OpenFileTable;
 import dev.ashlar.client.internal.posix.SharedHandle;
+import dev.ashlar.client.internal.posix.UnreportedLosses;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
@@ -182,8 +183,13 @@ final class Delegation {
   }
 
   /** Ends the delegation without committing. Returns whether that loses anything. */
-  boolean abandon(AshlarException loss) {
+  boolean abandon(AshlarException loss, UnreportedLosses losses) {
     queue.fail(loss);
+    tree.nodes().stream()
+        .filter(node ->
+            node.lastOperation > queue.committed()
+                || (node.content != null && node.content.isDirty()))
+        .forEach(node -> losses.add(node.inode(), loss));
     boolean lost = queue.committed() < queue.last();
     for (MemoryFile file : open) {
       boolean damaged = file.isDirty() || file.node.lastOperation > queue.committed();

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.delegation;
 
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -18,8 +19,12 @@ final class MemoryFile {
    */
   private static final int MAX_SNAPSHOTS = 2;
 
+  /** A larger file gets a hold and chunks of its own. */
+  private static final int MAX_BYTES = 256 << 10;
+
   final Node node;
   final List<MemoryHandle> handles = new ArrayList<>();
+  private final int maxBytes;
   private byte[] bytes = new byte[0];
   private int snapshots;
 
@@ -28,6 +33,8 @@ final class MemoryFile {
 
   MemoryFile(Node node) {
     this.node = node;
+    // The file must fit into one chunk, also under the narrowest code.
+    this.maxBytes = Math.min(MAX_BYTES, Policy.parse(node.attr.policy()).blockBytes());
   }
 
   int read(long offset, ByteBuffer target) {
@@ -43,7 +50,7 @@ final class MemoryFile {
   /**
    * Returns false, and writes nothing, if the file would have a hole or be too large, or is set-ID.
    */
-  boolean tryWrite(long offset, ByteBuffer source, int maxBytes, World world) {
+  boolean tryWrite(long offset, ByteBuffer source, World world) {
     Attr attr = node.attr;
     long end = offset + source.remaining();
     if (offset < 0

@@ -69,7 +69,8 @@ public final class MemoryHandle {
     try (var _ = owner.enter()) {
       long start = offset == null ? node.attr.size() : offset;
       long end = start + source.remaining();
-      return file instanceof MemoryFile content && owner.tryWrite(content, start, source)
+      MemoryFile content = file;
+      return content != null && owner.tryWrite(content, start, source)
           ? OptionalLong.of(end)
           : OptionalLong.empty();
     }
@@ -84,7 +85,8 @@ public final class MemoryHandle {
       return false;
     }
     try (var _ = owner.enter()) {
-      if (file instanceof MemoryFile content) {
+      MemoryFile content = file;
+      if (content != null) {
         owner.snapshot(content);
       }
       checkFailure();

@@ -95,8 +95,13 @@ final class OperationQueue {
         && waiting.getLast().target.command() instanceof Command.SetAttr earlier
         && earlier.inode() == next.inode()) {
       waiting.removeLast();
-      last--;
-      return add(merge(earlier, next), 0, timeNs, NO_CONTENT, "");
+      waiting.add(
+          new Operation(
+              new CommitFiles.Delegated(hold, last, 0, merge(earlier, next)),
+              timeNs,
+              NO_CONTENT,
+              ""));
+      return last;
     }
     return add(command, inode, timeNs, NO_CONTENT, "");
   }

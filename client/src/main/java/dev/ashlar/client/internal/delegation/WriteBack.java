@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.delegation;
 import dev.ashlar.client.internal.posix.HoldRegistry;
 import dev.ashlar.client.internal.posix.OpenFileTable;
 import dev.ashlar.client.internal.posix.SharedHandle;
+import dev.ashlar.client.internal.posix.UnreportedLosses;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mutex;
@@ -54,9 +55,6 @@ public final class WriteBack {
   /** With less free space, operations are synchronous, so that their callers get NO_SPACE. */
   private static final long MIN_FREE_BYTES = 8L * OperationQueue.MAX_BYTES;
 
-  /** A larger file gets a hold and chunks of its own. */
-  private static final int MAX_FILE_BYTES = 256 << 10;
-
   private final ClientServices services;
   private final World world;
   private final ClientLease lease;
@@ -69,7 +67,9 @@ public final class WriteBack {
   private long spaceCheckedNs;
   private long pausedUntilNs;
 
-  // A loss fails the next change, which may rely on the lost ones, and also the next sync.
+  // A loss fails the next change, which may rely on the lost ones, the next sync of everything, and
+  // the next sync of each inode that it affects.
+  private final UnreportedLosses losses = new UnreportedLosses();
   private @Nullable AshlarException lossForChange;
   private @Nullable AshlarException lossForSync;
 
@@ -124,7 +124,7 @@ public final class WriteBack {
             ErrorCode.LEASE_LOST,
             "The latest changes to new directories were lost: " + cause.getMessage(),
             cause);
-    if (d.abandon(loss)) {
+    if (d.abandon(loss, losses)) {
       LOG.warn("{}", loss.getMessage());
       lossForChange = loss;
       lossForSync = loss;
@@ -152,9 +152,9 @@ public final class WriteBack {
    * {@link #getattr}.
    */
   public @Nullable Attr peek(long inode) {
-    return covering(inode) instanceof Delegation d && d.cached(inode) instanceof Node node
-        ? node.attr
-        : null;
+    Delegation d = covering(inode);
+    Node node = d == null ? null : d.cached(inode);
+    return node == null ? null : node.attr;
   }
 
   private interface Query<T> {
@@ -175,7 +175,8 @@ public final class WriteBack {
         return null;
       }
       usedNs = world.nanoTime();
-      T answer = d.cached(inode) instanceof Node node ? query.on(d, node) : null;
+      Node node = d.cached(inode);
+      T answer = node == null ? null : query.on(d, node);
       if (answer == null) {
         d.settle(inode);
       }
@@ -335,19 +336,28 @@ public final class WriteBack {
     }
   }
 
-  /**
-   * Makes all operations so far durable, or reports that some were lost.
-   *
-   * @param openFiles whether that includes the writes to files that are open in memory
-   */
-  public void sync(boolean openFiles) throws AshlarException {
+  /** Makes all operations and writes so far durable, or reports that some were lost. */
+  public void syncAll() throws AshlarException {
+    sync(true, this::reportLoss);
+  }
+
+  /** Makes all operations so far durable, or reports that some on this inode were lost. */
+  public void sync(long inode) throws AshlarException {
+    sync(false, () -> losses.report(inode));
+  }
+
+  private interface LossReport {
+    void run() throws AshlarException;
+  }
+
+  private void sync(boolean openFiles, LossReport report) throws AshlarException {
     if (!enabled) {
       return;
     }
     Delegation d;
     try (var _ = lock.lock(services.config().masterDeadline())) {
       abandonIfFailed();
-      reportLoss();
+      report.run();
       d = delegation;
       if (d == null) {
         return;
@@ -359,11 +369,16 @@ public final class WriteBack {
     try {
       drain(d, false);
     } catch (AshlarException e) {
+      if (d.queue.failure() == null) {
+        throw e;
+      }
       try (var _ = lock.lock(services.config().masterDeadline())) {
         abandonIfFailed();
-        reportLoss();
+        report.run();
       }
-      throw e;
+      if (openFiles) {
+        throw e;
+      } // another caller has taken the report
     }
   }
 
@@ -404,7 +419,7 @@ public final class WriteBack {
     services.masters().identifyQueries();
     return lease.call(clientLease -> {
       abandonIfFailed();
-      Delegation d = delegation instanceof Delegation known ? known : start(clientLease);
+      Delegation d = Objects.requireNonNullElseGet(delegation, () -> start(clientLease));
       PosixReply.Delegated reply;
       try {
         reply =
@@ -448,10 +463,9 @@ public final class WriteBack {
     try {
       d.empty(dropIfFull);
     } catch (AshlarException e) {
-      boolean dropped =
-          d.queue.failure() instanceof AshlarException cause && cause.code() == ErrorCode.NO_SPACE;
+      AshlarException cause = d.queue.failure();
       abandonIfFailed();
-      if (dropped) {
+      if (cause != null && cause.code() == ErrorCode.NO_SPACE) {
         return;
       }
       throw e;
@@ -502,7 +516,7 @@ public final class WriteBack {
     OperationQueue queue = Objects.requireNonNull(delegation).queue;
     queue.awaitRoom();
     usedNs = world.nanoTime();
-    return !queue.isShortOfSpace() && file.tryWrite(offset, source, MAX_FILE_BYTES, world);
+    return !queue.isShortOfSpace() && file.tryWrite(offset, source, world);
   }
 
   void snapshot(MemoryFile file) {
@@ -524,7 +538,8 @@ public final class WriteBack {
   void close(MemoryHandle handle) throws AshlarException {
     try (var _ = lock.lock(services.config().masterDeadline())) {
       abandonIfFailed();
-      if (handle.file instanceof MemoryFile file) {
+      MemoryFile file = handle.file;
+      if (file != null) {
         Objects.requireNonNull(delegation).close(file, handle);
       }
     }

@@ -10,12 +10,12 @@ import org.jspecify.annotations.NullMarked;
  * the file was opened again meanwhile. Thread-safe.
  */
 @NullMarked
-final class UnreportedLosses {
+public final class UnreportedLosses {
   private static final int MAX_FILES = 65_536;
 
   private final SequencedMap<Long, AshlarException> losses = new LinkedHashMap<>();
 
-  synchronized void add(long inode, AshlarException cause) {
+  public synchronized void add(long inode, AshlarException cause) {
     losses.putLast(inode, cause);
     if (losses.size() > MAX_FILES) {
       losses.pollFirstEntry();
@@ -27,7 +27,7 @@ final class UnreportedLosses {
   }
 
   /** Throws the loss of a file, once. */
-  synchronized void report(long inode) throws AshlarException {
+  public synchronized void report(long inode) throws AshlarException {
     AshlarException cause = losses.remove(inode);
     if (cause != null) {
       throw new AshlarException(cause.code(), cause.getMessage(), cause);
