@@ -250,7 +250,7 @@ public final class PosixFileSystem implements Closeable {
         (change.mask() & Command.SetAttr.MODE) != 0
             && (change.mode() & (Attrs.SET_UID | Attrs.SET_GID)) != 0;
     if (setId || (change.mask() & Command.SetAttr.MODIFIED) != 0) {
-      files.publish(inode);
+      publishBeforeSetattr(inode);
     }
     try {
       return submit(command);
@@ -260,6 +260,19 @@ public final class PosixFileSystem implements Closeable {
       }
       return files.setIfDeleted(command).orElseThrow(() -> e);
     }
+  }
+
+  /**
+   * Spares the next {@link #allocatedBytes} a request if the buffered writes are the whole file.
+   */
+  private void publishBeforeSetattr(long inode) throws AshlarException {
+    long pending = files.pendingBytes(inode);
+    files.publish(inode);
+    files
+        .find(inode)
+        .map(SharedFile::attr)
+        .filter(attr -> pending > 0 && pending == attr.size())
+        .ifPresent(attr -> queries.rememberAllocated(attr, pending));
   }
 
   /** Sets the size of a file, even if other clients are writing it. */

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -126,12 +127,21 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
           case null, default -> Stream.empty();
         };
     List<NodeRequest.Link> links = request.links();
+    // A creation usually follows, which needs to know whether the directory has an ACL.
+    long searched =
+        notFound != null && request.query() instanceof MasterRequest.Lookup lookup
+            ? lookup.parent()
+            : 0;
     return metadata.read(txn ->
         new NodeReply.Answer(
             reply,
             notFound,
             IntStream.range(0, links.size()).filter(i -> !exists(txn, links.get(i))).toArray(),
-            shown.map(new NamespaceQueries(txn)::details).flatMap(Optional::stream).toList()));
+            Stream.concat(
+                    shown, Stream.ofNullable(new Tables(txn).inode(searched)).map(InodeRow::attr))
+                .map(new NamespaceQueries(txn)::details)
+                .flatMap(Optional::stream)
+                .toList()));
   }
 
   /** A name that the sender may not look up counts as missing. */

@@ -118,11 +118,7 @@ public final class NodeQueries {
         return file.size();
       }
       long bytes = usage.usage().allocatedBytes();
-      remember(
-          new Known(
-              new NodeReply.Details(
-                  file.inode(), file.version(), bytes, fact == null || fact.details.hasXattrs()),
-              fact == null ? 0 : fact.askedNs));
+      rememberAllocated(file, bytes);
       return bytes;
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {
@@ -130,6 +126,15 @@ public final class NodeQueries {
       }
       return file.size();
     }
+  }
+
+  public synchronized void rememberAllocated(Attr file, long bytes) {
+    Known fact = known.get(file.inode());
+    remember(
+        new Known(
+            new NodeReply.Details(
+                file.inode(), file.version(), bytes, fact == null || fact.details.hasXattrs()),
+            fact == null ? 0 : fact.askedNs));
   }
 
   /** Whether an inode had no extended attributes a moment ago. */
