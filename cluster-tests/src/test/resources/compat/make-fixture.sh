@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,7 +14,7 @@ run() {
     "dev.ashlar.cluster.$1" "127.0.0.1:$port" "${@:2}"
 }
 
-if [ "$level" -ge 3 ]; then
+if [ "$level" != 4-mount ] && [ "$level" -ge 3 ]; then
   # Revoking needs credentials, but the fixture must hold none: they would expire.
   up --secure
   "$ashlar" security revoke stolen --cluster "127.0.0.1:$port" --credentials "$dir/credentials/admin"
@@ -22,7 +22,11 @@ if [ "$level" -ge 3 ]; then
   find "$dir" -mindepth 1 -maxdepth 1 ! -name masters ! -name servers -exec rm -r {} +
 fi
 up
-run FixtureFiles write "$level"
-if [ "$level" -ge 3 ]; then run FixtureJournal; fi
+if [ "$level" = 4-mount ]; then
+  run FixtureMount
+else
+  run FixtureFiles write "$level"
+  if [ "$level" -ge 3 ]; then run FixtureJournal; fi
+fi
 for file in "$dir"/pids/*; do kill -9 "$(cat "$file")"; done
 "${JAVA_HOME:+$JAVA_HOME/bin/}jar" --create --no-manifest --file "$here/level-$level.zip" -C "$dir" masters -C "$dir" servers

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Opens cluster directories that were left by kill -9; see {@code compat/make-fixture.sh}. */
 @Tag("extended")
@@ -49,7 +50,7 @@ final class StoredFormatTest {
     "4, false"
   })
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
-    unpack(level, rebooted);
+    unpack("level-" + level, rebooted);
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
         AshlarFileSystem fs = cluster.connect()) {
       if (level >= FeatureLevel.JOURNAL) {
@@ -81,6 +82,18 @@ final class StoredFormatTest {
       }
       FixtureFiles.verify(fs, FeatureLevel.EXTENTS);
       FixtureFiles.expect(fs, "added", FixtureFiles.bytes(9, 170_000));
+      cluster.run("fsck", "--verify").mustSucceed();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void opensWhatADeadMountLeft(boolean rebooted) throws Exception {
+    unpack("level-4-mount", rebooted);
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      FixtureMount.verify(fs);
       cluster.run("fsck", "--verify").mustSucceed();
     }
   }
@@ -119,13 +132,13 @@ final class StoredFormatTest {
     }
   }
 
-  private void unpack(int level, boolean rebooted) throws IOException {
+  private void unpack(String name, boolean rebooted) throws IOException {
     String boot =
         rebooted
             ? new UUID(0, 0).toString()
             : Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
     try (ZipInputStream zip =
-        new ZipInputStream(getClass().getResourceAsStream("/compat/level-" + level + ".zip"))) {
+        new ZipInputStream(getClass().getResourceAsStream("/compat/" + name + ".zip"))) {
       for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
         Path path = dir.resolve(entry.getName());
         if (entry.isDirectory()) {
