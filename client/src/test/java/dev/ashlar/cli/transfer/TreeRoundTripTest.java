@@ -74,11 +74,13 @@ class TreeRoundTripTest {
   }
 
   @Test
-  void refusesAnInvalidNameThatDecodesLikeAValidOne() throws IOException {
+  void keepsAnInvalidNameApartFromOneThatItDecodesLike() throws IOException {
     sh("mkdir t; printf bad > t/$'\\xff'; printf good > t/$'\\xef\\xbf\\xbd'");
     put("t");
-    assertEquals(1, errors.size(), errors::toString);
+    get("/t");
+    assertEquals(List.of(), errors);
     assertEquals("good", remote.text("/t/\uFFFD"));
+    assertEquals("badgood", sh("cat out/t/$'\\xff' out/t/$'\\xef\\xbf\\xbd'"));
   }
 
   @ParameterizedTest
