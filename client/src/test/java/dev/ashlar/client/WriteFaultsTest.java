@@ -213,17 +213,25 @@ class WriteFaultsTest {
             fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT.withExpectedSize(POLICY.chunkBytes()))) {
       writer.write(ByteBuffer.wrap(FakeCluster.bytes(1, 20 << 20)));
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.FULL));
-      if (!others) {
+      if (others) {
+        freeDisksAtNextAllocation(cluster);
+      } else {
         takeAllDisks(cluster);
       }
-      AshlarException e =
-          assertThrows(
-              AshlarException.class,
-              () -> {
-                writer.write(ByteBuffer.wrap(FakeCluster.bytes(1, 2 << 20)));
-                writer.commit();
-              });
-      assertEquals(others ? ErrorCode.CONFLICT : ErrorCode.NO_SPACE, e.code(), e.getMessage());
+      // Whether the start of the chunk can be read back depends on the order of the refusals.
+      try {
+        writer.write(ByteBuffer.wrap(FakeCluster.bytes(1, 2 << 20)));
+        byte[] stored = FakeCluster.get(fs, writer.commit().inode());
+        assertTrue(others);
+        assertArrayEquals(
+            ByteBuffer.allocate(22 << 20)
+                .put(FakeCluster.bytes(1, 20 << 20))
+                .put(FakeCluster.bytes(1, 2 << 20))
+                .array(),
+            stored);
+      } catch (AshlarException e) {
+        assertEquals(others ? ErrorCode.CONFLICT : ErrorCode.NO_SPACE, e.code(), e.getMessage());
+      }
     }
   }
 
@@ -335,6 +343,17 @@ class WriteFaultsTest {
       assertTrue(e.getMessage().contains("add disks or delete files"), e.getMessage());
       assertEquals(0, fs.heldBytes());
     }
+  }
+
+  private static void freeDisksAtNextAllocation(FakeCluster cluster) {
+    cluster.masterFault =
+        request -> {
+          if (request instanceof MasterRequest.Submit s
+              && s.command() instanceof ExtentCommand.AllocateChunks) {
+            cluster.servers.forEach(server -> server.fault(FakeChunkServer.Fault.NONE));
+          }
+          return null;
+        };
   }
 
   private static void takeAllDisks(FakeCluster cluster) {
