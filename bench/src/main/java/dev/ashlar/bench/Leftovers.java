@@ -12,7 +12,7 @@ final class Leftovers {
   private static boolean exiting;
 
   static {
-    Runtime.getRuntime().addShutdownHook(new Thread(Leftovers::removeAll));
+    Runtime.getRuntime().addShutdownHook(new Thread(Leftovers::removeAll, "bench-cleanup"));
   }
 
   private Leftovers() {}

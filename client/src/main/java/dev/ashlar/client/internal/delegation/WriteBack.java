@@ -377,8 +377,8 @@ public final class WriteBack {
         report.run();
       }
       if (openFiles) {
-        throw e;
-      } // another caller has taken the report
+        throw e; // another caller has taken the report
+      }
     }
   }
 
