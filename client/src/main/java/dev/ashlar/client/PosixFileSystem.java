@@ -250,7 +250,10 @@ public final class PosixFileSystem implements Closeable {
         (change.mask() & Command.SetAttr.MODE) != 0
             && (change.mode() & (Attrs.SET_UID | Attrs.SET_GID)) != 0;
     if (setId || (change.mask() & Command.SetAttr.MODIFIED) != 0) {
-      publishBeforeSetattr(inode);
+      Attr done = publishBeforeSetattr(command);
+      if (done != null) {
+        return done;
+      }
     }
     try {
       return submit(command);
@@ -263,16 +266,21 @@ public final class PosixFileSystem implements Closeable {
   }
 
   /**
-   * Spares the next {@link #allocatedBytes} a request if the buffered writes are the whole file.
+   * Returns the attributes if the commit has made the whole change. Spares the next {@link
+   * #allocatedBytes} a request if the buffered writes are the whole file.
    */
-  private void publishBeforeSetattr(long inode) throws AshlarException {
+  private @Nullable Attr publishBeforeSetattr(Command.SetAttr change) throws AshlarException {
+    long inode = change.inode();
     long pending = files.pendingBytes(inode);
+    boolean done =
+        change.mask() == Command.SetAttr.MODIFIED
+            && files.publishModifiedAt(inode, change.modifiedNs());
     files.publish(inode);
-    files
-        .find(inode)
-        .map(SharedFile::attr)
-        .filter(attr -> pending > 0 && pending == attr.size())
-        .ifPresent(attr -> queries.rememberAllocated(attr, pending));
+    Attr attr = files.find(inode).map(SharedFile::attr).orElse(null);
+    if (attr != null && pending > 0 && pending == attr.size()) {
+      queries.rememberAllocated(attr, pending);
+    }
+    return done ? attr : null;
   }
 
   /** Sets the size of a file, even if other clients are writing it. */

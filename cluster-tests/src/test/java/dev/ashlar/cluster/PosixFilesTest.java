@@ -623,4 +623,22 @@ class PosixFilesTest {
         () -> output.toString(UTF_8));
     return output.toString(UTF_8);
   }
+
+  @Test
+  void settingTheTimeOfBufferedWritesTakesNoCommandOfItsOwn() throws IOException {
+    AtomicInteger commands = new AtomicInteger();
+    wireOfA.intercept((request, forward) -> {
+      commands.addAndGet(request instanceof Command.SetAttr ? 1 : 0);
+      return forward.get();
+    });
+    try (OpenFile file = a.create(dir, "f", 0644, USER, true)) {
+      for (int attempt = 0; attempt == 0 || commands.getAndSet(0) > 0; attempt++) {
+        assertTrue(attempt < 5, "only the write-back, by chance, can publish the write first");
+        var _ = file.write(0, ByteBuffer.wrap(new byte[] {1}));
+        assertEquals(42, a.setattr(file.inode(), AttrChange.NONE.modifiedNs(42)).modifiedNs());
+        assertEquals(42, b.lookup(dir, "f").modifiedNs());
+      }
+    }
+    assertEquals(42, b.lookup(dir, "f").modifiedNs());
+  }
 }

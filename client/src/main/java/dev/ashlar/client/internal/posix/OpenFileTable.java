@@ -238,6 +238,12 @@ public final class OpenFileTable {
     }
   }
 
+  /** See {@link SharedFile#publishModifiedAt}. The masters must check a restricted caller. */
+  public boolean publishModifiedAt(long inode, long timeNs) throws AshlarException {
+    Optional<SharedFile> file = find(inode);
+    return !restricted && file.isPresent() && file.get().publishModifiedAt(timeNs);
+  }
+
   public void force(SharedHandle handle) throws AshlarException {
     SharedFile file = handle.file();
     file.force(handle);

@@ -423,6 +423,28 @@ public final class SharedFile {
     }
   }
 
+  /**
+   * Publishes the changes with this modification time, which saves the command that would set it.
+   * Returns whether the file now has that time.
+   */
+  boolean publishModifiedAt(long timeNs) throws AshlarException {
+    try (var _ = enter()) {
+      Writing w = confirmedWriter();
+      if (w == null || !w.file.isDirty() || w.file.hasJournal() || timeNs > modifiedNs) {
+        return false;
+      }
+      long writtenNs = modifiedNs;
+      modifiedNs = timeNs;
+      try {
+        return w.file.fsync(services.config().masterDeadline()).modifiedNs() == timeNs;
+      } catch (AshlarException e) {
+        modifiedNs = writtenNs;
+        var _ = abandonIfUnusable(w, e);
+        throw e;
+      }
+    }
+  }
+
   private void rethrowUnlessRetired(Writing w, AshlarException e) throws AshlarException {
     if (!w.equals(writing)) {
       return;
