@@ -135,7 +135,7 @@ public final class AshlarMount implements Closeable {
         throw new IOException(
             "The latest changes below "
                 + target
-                + " are not durable: see the mount's log, then try again or add --force",
+                + " are not durable, and the mount's log says why. If it reports them as lost, they are gone, and the next umount succeeds. Otherwise wait for the cluster, or add --force",
             e);
       }
       // Its process has died, belongs to another user, or is too old to queue anything.

@@ -234,7 +234,7 @@ final class DelegatedTree {
   private @Nullable Plan link(Command.HardLink m) throws AshlarException {
     Node parent = directory(m.parent());
     Node file = find(m.inode());
-    if (parent == null || file == null || file.external || file.attr.isDirectory()) {
+    if (parent == null || file == null || file.attr.isDirectory()) {
       return null;
     }
     requireFree(parent, m.name());

@@ -269,6 +269,14 @@ public final class WriteBack {
     }
     try (var _ = enter()) {
       Node node = apply(command);
+      if (node != null && node.external && command instanceof Command.HardLink) {
+        Objects.requireNonNull(delegation).settle(node.inode()); // only the masters know its size
+        return files.current(
+            services
+                .masters()
+                .query(new MasterRequest.GetAttr(node.inode()), MasterReply.AttrReply.class)
+                .attr());
+      }
       if (node != null) {
         return node.attr;
       }

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -69,6 +70,14 @@ public final class SharedFile {
   private volatile @Nullable Writing writing;
   private volatile long modifiedNs;
   private volatile boolean shutDownCleanly;
+
+  /**
+   * The modification time of writes for which an fsync has failed, so that their loss is no news.
+   */
+  private volatile long refusedNs;
+
+  /** Whether a quota has refused the last commit. */
+  private volatile boolean overQuota;
 
   /** A request that failed may have been granted later, so the age of the next lease is unknown. */
   private boolean requestUnanswered;
@@ -321,7 +330,14 @@ public final class SharedFile {
           continue;
         }
         try {
+          if (overQuota && !freeing) {
+            var _ =
+                w.file.fsync(
+                    queueLimit()); // the disks accept more, so nothing else would stop the writer
+            overQuota = false;
+          }
           modifiedNs = services.world().wallNs();
+          refusedNs = 0;
           return operation.on(w.file);
         } catch (AshlarException e) {
           if (e.code() == ErrorCode.TOO_LARGE && w.file.isDirty()) {
@@ -386,9 +402,11 @@ public final class SharedFile {
     check(handle);
     Writing w = writing;
     if (w != null && w.file.hasUnsyncedChanges()) {
+      long writtenNs = modifiedNs;
       try {
         w.file.force(services.config().masterDeadline());
       } catch (AshlarException e) {
+        refusedNs = writtenNs;
         rethrowUnlessRetired(w, e);
         if (w.file.hasUnsyncedChanges()) {
           throw changesLost(e);
@@ -413,6 +431,7 @@ public final class SharedFile {
         var _ = w.file.fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         if (e.code() == ErrorCode.NO_SPACE && w.equals(writing)) {
+          overQuota = ErrorReply.isCause(ErrorReply.QUOTA_EXCEEDED, e);
           w.file.publishHoles();
         }
         rethrowUnlessRetired(w, e);
@@ -498,7 +517,9 @@ public final class SharedFile {
     AshlarException loss = changesLost(cause);
     LOG.warn("{}", loss.getMessage());
     handles.forEach(handle -> handle.noteLoss(loss));
-    losses.add(inode, loss);
+    if (refusedNs != modifiedNs) {
+      losses.add(inode, loss);
+    }
     return loss;
   }
 
