@@ -5,6 +5,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -79,7 +80,7 @@ final class BlockCensus {
       for (GroupRow group : Topology.load(txn).groups().values()) {
         Policy policy = Policy.parse(group.policy());
         for (ChunkRow row : tables.chunksOfGroup(group.id(), 0, Integer.MAX_VALUE)) {
-          if (!tables.filesOfChunk(group.id(), row.chunk(), 1).isEmpty()) {
+          if (!new Retention(tables).users(group.id(), row.chunk(), 1).isEmpty()) {
             chunks.add(new Chunk(row.chunk(), row.version(), policy, row.storedLength()));
           }
         }

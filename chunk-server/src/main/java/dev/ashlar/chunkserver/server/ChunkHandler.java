@@ -17,6 +17,7 @@ import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.FileSlice;
 import dev.ashlar.protocol.rpc.RpcHandler;
@@ -148,6 +149,7 @@ final class ChunkHandler implements RpcHandler {
         }
       }
       case ChunkRequest.ReadBlocks r -> readBatch(request, r);
+      case ManifestRequest m -> lookUp(request, m.disk(), () -> answer(request, m));
       case ChunkRequest.StatBlock s -> lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> lookUp(request, l.disk(), () -> list(request, l));
       case ChunkRequest.GetServerState _ ->
@@ -328,13 +330,17 @@ final class ChunkHandler implements RpcHandler {
       checkKey(r.block());
     }
     gate.checkRead(r.token(), r.block());
-    if (r.offset() < 0 || r.length() < 0 || r.length() > MAX_READ_BYTES) {
+    checkRange(r.offset(), r.length());
+  }
+
+  private static void checkRange(long offset, int length) throws AshlarException {
+    if (offset < 0 || length < 0 || length > MAX_READ_BYTES) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "A read of "
-              + r.length()
+              + length
               + " bytes at "
-              + r.offset()
+              + offset
               + " is refused: read at most "
               + MAX_READ_BYTES
               + " bytes at a time");
@@ -473,6 +479,28 @@ final class ChunkHandler implements RpcHandler {
   private void recordLoad(ChunkRequest.ReadBlock read) {
     if (!isBackground(read)) {
       load.recordRequest(read.length());
+    }
+  }
+
+  private void answer(RpcRequest request, ManifestRequest message) throws AshlarException {
+    ManifestFile manifest = disks.inService(message.disk()).manifest();
+    switch (message) {
+      case ManifestRequest.ReadManifest _ ->
+          request.reply(new ChunkReply.Manifest(manifest.read()));
+      case ManifestRequest.WriteManifest m -> {
+        manifest.write(m.manifest());
+        request.reply(new ChunkReply.Manifest(null));
+      }
+      case ManifestRequest.ReadBackupBlock m -> {
+        checkKey(m.block());
+        checkRange(m.offset(), m.length());
+        manifest.requireListed(m.block().chunk());
+        try (BlockBytes bytes = disks.serving(m.disk()).locate(m.block(), m.offset(), m.length())) {
+          request.reply(
+              new ChunkReply.BlockData(bytes.offset(), bytes.crcs(), bytes.blockLength()),
+              copy(new DiskBlock(m.disk(), m.block()), bytes));
+        }
+      }
     }
   }
 

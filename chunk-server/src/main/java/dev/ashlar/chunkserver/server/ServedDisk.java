@@ -37,6 +37,7 @@ final class ServedDisk {
   private volatile byte[] stamp = new byte[0];
 
   private final ScrubStatus scrub = new ScrubStatus();
+  private final ManifestFile manifest = new ManifestFile(this);
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
   ServedDisk(DiskDir dir, BlockStore store, WriteAdmissionQueue writeQueue) {
@@ -151,6 +152,10 @@ final class ServedDisk {
 
   ScrubStatus scrub() {
     return scrub;
+  }
+
+  ManifestFile manifest() {
+    return manifest;
   }
 
   DiskReport report() {

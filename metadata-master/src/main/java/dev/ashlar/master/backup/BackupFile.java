@@ -1,5 +1,6 @@
 package dev.ashlar.master.backup;
 
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.store.FileTrees;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -15,6 +16,7 @@ import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,20 +79,34 @@ public final class BackupFile {
   }
 
   private static BackupInfo writePages(Path file, Pages pages) throws IOException {
-    try (DataOutputStream out =
-        new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
-      out.write(MAGIC);
-      for (long number = 0; ; number++) {
-        BackupPage page = pages.get(number);
-        byte[] bytes = RecordCodec.encode(page);
-        out.writeInt(bytes.length);
-        out.writeInt(crc(bytes));
-        out.write(bytes);
-        if (page.last()) {
-          return page.info();
-        }
+    try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
+      return write(out, pages);
+    }
+  }
+
+  /** Writes a backup to a stream, which stays open. */
+  public static BackupInfo write(OutputStream stream, Pages pages) throws IOException {
+    DataOutputStream out = new DataOutputStream(stream);
+    out.write(MAGIC);
+    for (long number = 0; ; number++) {
+      BackupPage page = pages.get(number);
+      byte[] bytes = RecordCodec.encode(page);
+      out.writeInt(bytes.length);
+      out.writeInt(crc(bytes));
+      out.write(bytes);
+      if (page.last()) {
+        return page.info();
       }
     }
+  }
+
+  /** A page without the token signing keys. Restored masters create new ones. */
+  public static BackupPage withoutKeys(BackupPage page) {
+    return new BackupPage(
+        page.info(),
+        page.page(),
+        page.rows().stream().filter(row -> !Keys.Table.TOKEN_KEYS.has(row.key())).toList(),
+        page.last());
   }
 
   /** Reads and checks the whole file. */

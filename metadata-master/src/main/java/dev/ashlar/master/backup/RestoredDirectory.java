@@ -25,6 +25,7 @@ import java.util.stream.Stream;
 public final class RestoredDirectory {
   private static final String READY = "restored";
   private static final String PARTIAL = "restoring";
+  private static final String DOWNLOAD = "downloaded-backup";
   private static final String ID_FILE = "backup-id";
 
   /** Upper bound on the size of a store relative to its backup. Costs address space only. */
@@ -38,13 +39,19 @@ public final class RestoredDirectory {
       return;
     }
     try (Stream<Path> entries = Files.list(dir)) {
-      if (entries.anyMatch(e -> !e.endsWith(PARTIAL) && !e.endsWith("lost+found"))) {
+      if (entries.anyMatch(
+          e -> !e.endsWith(PARTIAL) && !e.endsWith(DOWNLOAD) && !e.endsWith("lost+found"))) {
         throw new AshlarException(
             ErrorCode.NOT_EMPTY,
             dir
                 + " is not empty, and a restore never overwrites anything: stop its master and move the directory aside, or give another --dir");
       }
     }
+  }
+
+  /** Where a backup may wait for its restore. The caller deletes it. */
+  public static Path scratchFile(Path dir) throws IOException {
+    return Files.createDirectories(dir).resolve(DOWNLOAD);
   }
 
   /** Restores a backup into a new or empty directory. */
@@ -99,10 +106,13 @@ public final class RestoredDirectory {
 
   /** Names the backup that awaits the first start of this directory; empty if there is none. */
   public static String pendingBackup(Path dir) throws AshlarException {
-    if (Files.exists(dir.resolve(PARTIAL))) {
+    if (Files.exists(dir.resolve(PARTIAL))
+        || (Files.exists(dir.resolve(DOWNLOAD)) && Files.notExists(dir.resolve(READY)))) {
       throw new AshlarException(
           ErrorCode.INVALID,
-          "The restore into " + dir + " did not finish: run 'ashlar metadata restore' again");
+          "The restore into "
+              + dir
+              + " did not finish: run 'ashlar metadata restore' or 'recover' again");
     }
     Path ready = dir.resolve(READY);
     try {

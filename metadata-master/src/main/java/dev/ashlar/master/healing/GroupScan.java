@@ -5,6 +5,7 @@ import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -116,7 +117,7 @@ final class GroupScan {
   }
 
   private void examine(Tables t, ChunkHealth h, GroupHealth g, Consumer<RebuildTask> found) {
-    if (!h.decodable(g) && t.filesOfChunk(g.group.id(), h.row().chunk(), 1).isEmpty()) {
+    if (!h.decodable(g) && new Retention(t).users(g.group.id(), h.row().chunk(), 1).isEmpty()) {
       return; // its files were deleted
     }
     current.add(t, h, g, purposes);

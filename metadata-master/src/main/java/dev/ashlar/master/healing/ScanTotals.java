@@ -2,6 +2,7 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.BlockLayout;
 import java.util.EnumMap;
 import java.util.LinkedHashSet;
@@ -57,7 +58,7 @@ final class ScanTotals {
       lost++;
       if (lostInodes.size() < MAX_LOST_INODES) {
         lostInodes.addAll(
-            tables.filesOfChunk(group.group.id(), chunk.row().chunk(), MAX_LOST_INODES));
+            new Retention(tables).users(group.group.id(), chunk.row().chunk(), MAX_LOST_INODES));
       }
     } else if (!chunk.decodable(group)) {
       away++;

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
 import java.util.List;
 import java.util.stream.Stream;
@@ -14,9 +15,11 @@ final class ChunkCatalog {
   private static final int PAGE = 1_000;
 
   private final Tables tables;
+  private final Retention retention;
 
   ChunkCatalog(ReadTxn txn) {
     tables = new Tables(txn);
+    retention = new Retention(tables);
   }
 
   /** Returns a group's chunks in order of id, reading a page at a time. */
@@ -32,7 +35,7 @@ final class ChunkCatalog {
 
   /** Returns the inodes of files with bytes in the chunk, in ascending order. */
   List<Long> files(ChunkRow chunk, long firstInode, int limit) {
-    return tables.filesOfChunk(chunk.group(), chunk.chunk(), Integer.MAX_VALUE).stream()
+    return retention.users(chunk.group(), chunk.chunk(), Integer.MAX_VALUE).stream()
         .filter(inode -> inode >= firstInode)
         .sorted()
         .limit(limit)

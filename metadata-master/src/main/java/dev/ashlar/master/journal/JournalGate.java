@@ -5,6 +5,7 @@ import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -13,6 +14,7 @@ import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -21,12 +23,14 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -196,10 +200,15 @@ public final class JournalGate {
   }
 
   /**
-   * Delays the reply to a command that may have deleted a file until its writer is fenced, or
-   * briefly. Never fails.
+   * Delays the reply to a command that may have deleted a file until its writer is fenced, and that
+   * to a snapshot until the journals in its way are folded. The delay is brief, and never fails.
    */
   public CompletableFuture<Message> after(Command command, Message reply) {
+    if (command instanceof TreeCommand.CreateSnapshot m
+        && reply instanceof ErrorReply e
+        && e.code() == ErrorCode.RETRY) {
+      return afterFolds(t -> SnapshotFence.journalsBelow(t, m.directory()), reply);
+    }
     boolean mayDelete =
         switch (command) {
           case Command.Unlink _,
@@ -212,12 +221,19 @@ public final class JournalGate {
           case ExtentCommand.CommitExtents m -> m.link().replace();
           default -> false;
         };
-    if (!mayDelete || journals.read(Journals::orphans).isEmpty()) {
+    return mayDelete
+        ? afterFolds(Journals::orphans, reply)
+        : CompletableFuture.completedFuture(reply);
+  }
+
+  private CompletableFuture<Message> afterFolds(
+      Function<Tables, List<JournalRow>> open, Message reply) {
+    if (journals.read(open).isEmpty()) {
       return CompletableFuture.completedFuture(reply);
     }
     return park(
             deadlineNs -> {
-              awaitFolds(journals.read(Journals::orphans), OnStuck.PROCEED, deadlineNs);
+              awaitFolds(journals.read(open), OnStuck.PROCEED, deadlineNs);
               return reply;
             })
         .exceptionally(_ -> reply);

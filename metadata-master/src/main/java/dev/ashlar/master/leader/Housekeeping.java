@@ -72,6 +72,9 @@ final class Housekeeping {
               new LogCommand.InitCluster(nonZero(), config.policy(), keyId(), secret()),
               FeatureLevel.LATEST));
     }
+    if (metadata.reload().keys().isEmpty()) { // the backups on the disks have none
+      metadata.proposeAndWait(new LogCommand.AddTokenKey(keyId(), secret()));
+    }
     for (Founder f : identity.founders()) {
       if (f.incarnation() != 0 && metadata.read(txn -> Roster.find(txn, f.name())) == null) {
         register(

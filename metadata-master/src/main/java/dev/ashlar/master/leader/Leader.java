@@ -96,6 +96,7 @@ public final class Leader {
   private final TaskDispatcher dispatcher;
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
+  private final BackupService backups;
   private final DiskAdmission admission;
   private final ScrubCoordinator scrubs;
   private final LeaseMonitor leases;
@@ -164,6 +165,8 @@ public final class Leader {
     leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
     rollback = new RollbackGuard(metadata, liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
+    backups = new BackupService(metadata, rollback::held);
+    health.register(_ -> backups.healthReasons());
     admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
     health.register(admission::healthReasons);
     health.register(_ ->
@@ -267,6 +270,10 @@ public final class Leader {
     return rollback;
   }
 
+  public BackupService backups() {
+    return backups;
+  }
+
   /** Invalidates all tokens. Blocks until the new keys are committed. */
   public void replaceSigningKeys() throws AshlarException {
     housekeeping.replaceKeys();
@@ -299,6 +306,7 @@ public final class Leader {
     }
     duty("continue large commands", metadata.continuations()::run);
     duty("look after leases", () -> leases.run(() -> isShortOfSpace(topology)));
+    duty("end backup pins", () -> backups.run(() -> isShortOfSpace(topology)));
     duty("fold and delete journals", () -> journals.run(topology));
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("track drains and maintenance", () -> lifecycle.run(topology));
@@ -406,6 +414,10 @@ public final class Leader {
     try {
       return withPlacement(command, acceptsNarrow);
     } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NO_SPACE && backups.canFreeSpace()) {
+        throw new AshlarException(
+            ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
+      }
       throw narrowerFor(command).map(narrow -> NarrowPolicy.offer(narrow, e)).orElse(e);
     }
   }

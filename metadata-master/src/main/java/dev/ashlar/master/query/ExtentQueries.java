@@ -19,8 +19,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -201,7 +203,7 @@ public final class ExtentQueries {
 
   public ChunkState inspect(InspectChunk m) {
     ChunkRow row = t.chunkById(m.group(), m.chunk());
-    if (row == null || t.filesOfChunk(m.group(), m.chunk(), 1).isEmpty()) {
+    if (row == null || new Retention(t).users(m.group(), m.chunk(), 1).isEmpty()) {
       throw unreferenced(m.chunk());
     }
     return new ChunkState(describe(row, 0, false));
@@ -213,6 +215,10 @@ public final class ExtentQueries {
 
   public ContentPage scan(ScanContent m) {
     QueryLimits.require(m.limit(), ExtentRequest.MAX_LIMIT);
+    if (SnapshotIds.isFrozen(m.inode())) {
+      return new SnapshotScan(t, extent -> describe(t.chunkOf(extent), extent.offset(), false))
+          .page(m);
+    }
     List<FileContent> files = new ArrayList<>();
     int blocksLeft = QueryLimits.SCAN_BLOCKS;
     int extentsLeft = ExtentRequest.MAX_LIMIT;
@@ -233,7 +239,7 @@ public final class ExtentQueries {
       blocksLeft = chunks.blocksLeft;
       extentsLeft -= chunks.listed.size();
     }
-    return new ContentPage(files, null);
+    return new ContentPage(files, SnapshotScan.start(t, m.limit()));
   }
 
   private String path(InodeRow file, Map<Long, String> directories) {

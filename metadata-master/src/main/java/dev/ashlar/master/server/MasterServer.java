@@ -4,6 +4,9 @@ import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.raft.FatalHandler;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
@@ -230,10 +233,33 @@ public final class MasterServer implements AutoCloseable {
         .ifPresent(leader -> leader.health().reportVolumes(totals));
   }
 
+  /** Tells the health check how often backups are due. Ignored unless this master leads. */
+  public void expectBackupsEvery(Duration interval) {
+    Optional.ofNullable(node)
+        .map(n -> n.leadership().leader())
+        .ifPresent(leader -> leader.backups().expectEvery(interval));
+  }
+
   /** Whether this master leads and narrow chunks are waiting to be re-encoded. */
   public boolean hasNarrowData() {
     MasterNode n = node;
     return n != null && leads() && Narrowing.chunks(n.metadata().topology()) > 0;
+  }
+
+  /** Whether this master leads and any snapshots are scheduled. */
+  public boolean hasSchedules() {
+    MasterNode n = node;
+    return n != null
+        && leads()
+        && n.metadata()
+            .read(txn ->
+                !new Tables(txn)
+                    .page(
+                        SnapshotCommands.ScheduleRow.class,
+                        Keys.Table.SCHEDULES.key(),
+                        Keys.Table.SCHEDULES.key(),
+                        1)
+                    .isEmpty());
   }
 
   /** Whether this master is the leader and ready to serve. */

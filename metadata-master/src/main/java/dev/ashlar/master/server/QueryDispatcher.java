@@ -4,6 +4,7 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.FixedChunkQueries;
+import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
@@ -14,6 +15,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.JournalRequest;
@@ -25,6 +27,7 @@ import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.StaleRequest;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -50,7 +53,11 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.GetState _ -> leader.rollback().state();
       case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
-      case RecoveryRequest.ReadBackup b -> node.backups().read(b);
+      case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
+      case RecoveryRequest.PinBackup b -> leader.backups().pin(b);
+      case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
+      case RecoveryRequest.GetProtection _ -> leader.backups().protection();
+      case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
       case ScrubRequest.CorrectParity c ->
           node.metadata().proposeAndWait(new ContentLogCommand.CorrectParity(c));
       case ScrubRequest s ->
@@ -95,6 +102,9 @@ record QueryDispatcher(IdentityService identities) {
 
   private static MasterReply layout(MasterRequest.GetLayout l, MasterNode node, Leader leader)
       throws AshlarException {
+    if (SnapshotIds.isFrozen(l.inode())) {
+      throw new AshlarException(ErrorCode.INVALID, "Reading a snapshot needs a newer client");
+    }
     pin(l.client(), l.inode(), leader);
     for (int i = 0; i < LAYOUT_TRIES; i++) {
       MasterReply.Layout layout =

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.content.RestrictedContent;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.Caller;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
 
 /** Routes the queries of a caller with a uid, path or volume through the permission checks. */
@@ -36,6 +38,7 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
   MasterReply answer(MasterRequest query, Leader leader) throws AshlarException {
     RestrictedContent content = leader.contentFor(caller);
     return switch (query) {
+      case TreeRequest m -> metadata.read(txn -> new TreeQueries(txn, caller).answer(m));
       case ExtentRequest.OpenExtents m -> content.open(m);
       case ExtentRequest.GetExtents m -> content.extents(m);
       case ExtentRequest.GetUsage m -> content.usage(m.inode());

@@ -35,4 +35,25 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   /** Replaces the roots of wrong parity blocks, and marks those blocks as missing. */
   @Tag(3001)
   record CorrectParity(ScrubRequest.CorrectParity correction) implements ContentLogCommand {}
+
+  /** Adds the next inodes to the totals of their directories. */
+  @Tag(3100)
+  record CountUsage() implements ContentLogCommand {}
+
+  /**
+   * The snapshots that keep the retired extents of a file, or the current ones if it is {@code
+   * deleted}.
+   *
+   * @param stamp that of REWRITTEN_FILES when the extents were read; 0 if they must be read again
+   * @param bytes for each snapshot, those that no newer one has
+   */
+  record Retained(long inode, boolean deleted, long stamp, long[] snapshots, long[] bytes) {}
+
+  /** Records the space that snapshots keep, and takes those files out of the reclamation queues. */
+  @Tag(3101)
+  record RetainFiles(List<Retained> files) implements ContentLogCommand {}
+
+  /** Retires the last extents of deleted files, of which snapshots have only earlier versions. */
+  @Tag(3102)
+  record RetireDeleted(long[] inodes) implements ContentLogCommand {}
 }

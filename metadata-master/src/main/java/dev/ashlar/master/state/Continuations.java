@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -104,6 +105,8 @@ public final class Continuations {
       case Continuation.DropHoldsAndLocks m -> ClientLeases.dropHoldsAndLocks(c, m.clientLease());
       case Continuation.CloseLeases m -> Sessions.closeLeasesOf(c, m.client());
       case Continuation.DeleteRows m -> c.deleteAll(m.prefix());
+      case Continuation.SweepSnapshot m -> new SnapshotCommands(c).sweep(m);
+      case Continuation.SweepPin m -> new BackupCommands(c).sweep(m);
     }
     return null;
   }

@@ -126,10 +126,13 @@ public final class HistoryTable {
         r.deletions());
   }
 
-  /** Prepares the rows of a backup for new masters: read-only, and without the old roster. */
+  /**
+   * Prepares the rows of a backup for new masters: read-only, and without the old roster and pins.
+   */
   public static void markRestored(WriteTxn txn, long backupTimeMs) {
     Changes c = new MetadataState().begin(txn, 0);
     c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
+    new BackupCommands(c).dropAll();
     c.put(
         Table.RECOVERY.key(),
         new RecoveryRow(true, backupTimeMs, new HistoryTable(c).recovery().firstChunk, true));

@@ -44,6 +44,9 @@ public sealed interface LogCommand {
   /** Commands about client leases. */
   sealed interface Posix extends LogCommand permits PosixLogCommand {}
 
+  /** Commands about metadata backups. */
+  sealed interface Backup extends LogCommand permits BackupLogCommand {}
+
   /** Commands about fsync journals. */
   sealed interface Journal extends LogCommand permits JournalLogCommand {}
 

@@ -22,6 +22,8 @@ import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
@@ -31,6 +33,7 @@ import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
@@ -149,6 +152,7 @@ public final class MetadataState {
           case Command.SetAttr m -> new Attributes(c).set(m);
           case Command.SetXattr m -> new Attributes(c).setXattr(m);
           case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
+          case TreeCommand m -> new SnapshotCommands(c).apply(m);
           case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
         };
     ChangeLog.record(c, client, command, reply, names.changed());
@@ -170,6 +174,13 @@ public final class MetadataState {
       }
       case ContentLogCommand.ReclaimExtents m -> m.batches().forEach(new Reclamation(c)::reclaim);
       case ContentLogCommand.PurgeFiles m -> new Reclamation(c).purge(m.inodes());
+      case ContentLogCommand.CountUsage _ -> {
+        c.requireLevel(FeatureLevel.STEPWISE, "Counting usage");
+        UsageLedger.countMore(c);
+      }
+      case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
+      case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
+      case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {
         return Continuations.step(c);
       }

@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.PathWalk;
@@ -20,6 +21,7 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -83,6 +85,9 @@ public final class NamespaceQueries {
     InodeRow row = t.inode(shown.inode());
     if (row == null || row.attr().version() != shown.version() || t.isBeingEdited(shown.inode())) {
       return Optional.empty();
+    }
+    if (SnapshotIds.isFrozen(shown.inode()) && shown.type() == FileType.FILE) {
+      return Optional.of(details(shown, new ExtentView(t).usage(shown).allocatedBytes()));
     }
     FileMap map = shown.size() == 0 || shown.isDirectory() ? null : t.fileMap(shown.inode());
     long allocated = map == null ? 0 : map.totals().bytes();

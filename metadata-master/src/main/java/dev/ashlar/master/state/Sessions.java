@@ -16,12 +16,15 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.SnapshotFence;
+import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
@@ -84,10 +87,17 @@ final class Sessions {
 
   private static Message execute(Changes changes, ClientCommand c, @Nullable Caller caller) {
     changes.caller(caller);
+    TreeGuard.requireLive(c.command());
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, true);
+          new TreeGuard(changes).check(command);
+          // A snapshot loses nothing by leaving a lapsed delegation alone.
+          boolean mayRevoke = !(command instanceof TreeCommand.CreateSnapshot);
+          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, mayRevoke);
+          if (revoked != null && command instanceof TreeCommand.CreateSnapshot m) {
+            SnapshotFence.raise(changes, m.directory());
+          }
           ErrorReply retry = revoked != null ? revoked : new LeaseGrace(changes).clearWay(command);
           return retry != null
               ? retry

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
@@ -22,6 +23,8 @@ import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.HashMap;
 import java.util.Map;
@@ -45,6 +48,13 @@ public final class RoleTable {
         Privilege.READ_FILES,
         NodeRequest.Query.class,
         NodeRequest.GetDeleted.class,
+        TreeRequest.ListSnapshots.class,
+        TreeRequest.ListSchedules.class,
+        TreeRequest.Compare.class,
+        TreeRequest.LocateFiles.class,
+        TreeRequest.GetFrozenAttr.class,
+        TreeRequest.GetTreeUsage.class,
+        TreeRequest.ListQuotas.class,
         MasterRequest.Resolve.class,
         MasterRequest.Lookup.class,
         MasterRequest.GetAttr.class,
@@ -104,6 +114,9 @@ public final class RoleTable {
         ExtentCommand.CloneRange.class,
         ExtentCommand.Relocate.class,
         ExtentCommand.SetFilePolicy.class,
+        TreeCommand.CreateSnapshot.class,
+        TreeCommand.DeleteSnapshot.class,
+        TreeCommand.SetSchedule.class,
         PosixCommand.MakeSpecial.class,
         PosixCommand.CreateHeld.class,
         PosixCommand.Delegate.class,
@@ -134,6 +147,7 @@ public final class RoleTable {
         ScrubRequest.GetProgress.class,
         JournalRequest.ListJournals.class,
         RecoveryRequest.GetState.class,
+        RecoveryRequest.GetProtection.class,
         ChunkRequest.ListBlocks.class);
     require(
         Privilege.ADMIN,
@@ -144,9 +158,17 @@ public final class RoleTable {
         JournalRequest.SalvageJournal.class,
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
-        RecoveryRequest.ReadBackup.class,
+        TreeCommand.SetQuota.class,
+        ManifestRequest.ReadManifest.class,
+        ManifestRequest.ReadBackupBlock.class,
         SecurityRequest.RotateKeys.class,
         SecurityRequest.Revoke.class);
+    require(
+        Privilege.OBSERVE,
+        RecoveryRequest.ReadBackup.class,
+        RecoveryRequest.PinBackup.class,
+        RecoveryRequest.KeepBackup.class,
+        ManifestRequest.WriteManifest.class);
     require(
         Privilege.MASTER,
         MasterRequest.Introduce.class,

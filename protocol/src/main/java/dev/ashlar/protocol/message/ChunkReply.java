@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockLayout;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Replies from a chunk server. */
 public sealed interface ChunkReply extends Message {
@@ -62,4 +63,10 @@ public sealed interface ChunkReply extends Message {
 
   @Tag(2161)
   record JournalDeleted() implements ChunkReply {}
+
+  /**
+   * @param manifest null if the disk has none
+   */
+  @Tag(3170)
+  record Manifest(@Nullable BackupManifest manifest) implements ChunkReply {}
 }

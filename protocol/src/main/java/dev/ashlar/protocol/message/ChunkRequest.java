@@ -9,6 +9,9 @@ public sealed interface ChunkRequest extends Message {
   /** Requests about fsync journals. */
   sealed interface Journal extends ChunkRequest permits ReplicaRequest {}
 
+  /** Requests about metadata backups. */
+  sealed interface Backup extends ChunkRequest permits ManifestRequest {}
+
   /**
    * Adds bytes (the frame's payload) to the end of a staged block. Writes of one block come in
    * order of offset; a repeated write of the same bytes is answered as done. Only the last write of

@@ -131,7 +131,8 @@ public sealed interface ExtentReply extends MasterReply.Content {
   record LiveRanges(Chunk chunk, List<Range> ranges) implements ExtentReply {}
 
   /**
-   * @param continued whether an earlier page listed this file too, possibly with the same chunks
+   * @param continued whether an earlier page listed this file too, possibly with the same chunks,
+   *     or it is in a snapshot
    * @param chunks the index of a place is the offset of its first extent divided by the chunk size
    */
   record FileContent(Attr attr, String path, boolean continued, List<Chunk> chunks) {}

@@ -128,6 +128,9 @@ public sealed interface MasterReply extends Message {
   /** Replies to clients that cache names and attributes. */
   sealed interface Node extends MasterReply permits NodeReply {}
 
+  /** Replies about snapshots, usage and quotas. */
+  sealed interface Tree extends MasterReply permits TreeReply {}
+
   /** Replies about shared files, locks and changes. */
   sealed interface Posix extends MasterReply permits PosixReply {}
 

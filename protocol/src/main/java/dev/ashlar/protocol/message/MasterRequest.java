@@ -155,6 +155,9 @@ public sealed interface MasterRequest extends Message {
   /** Queries of clients that cache names and attributes. */
   sealed interface Node extends MasterRequest permits NodeRequest {}
 
+  /** Queries about snapshots, usage and quotas. */
+  sealed interface Tree extends MasterRequest permits TreeRequest {}
+
   /** Long polls and stale reads. */
   sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
 

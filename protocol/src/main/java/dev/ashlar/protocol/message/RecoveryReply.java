@@ -23,4 +23,30 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
       long cluster, long term, long index, int featureLevel, long timeMs, long files) {}
 
   record Row(byte[] key, byte[] value) {}
+
+  /**
+   * A backup whose data is kept.
+   *
+   * @param bytes deleted data that no newer backup needs, before encoding
+   */
+  record BackupPin(long backup, long createdMs, long expiresMs, long bytes) {}
+
+  /** A backup on the cluster's own disks, which is a version of a deleted file. */
+  record DiskBackup(long backup, BackupInfo info, long inode, long version, long size) {}
+
+  /**
+   * The backups and snapshots of a cluster. The lists start with the newest.
+   *
+   * @param snapshotBytes the data that only directory snapshots have, before encoding
+   */
+  @Tag(3160)
+  record Protection(
+      List<DiskBackup> backups, List<BackupPin> pins, long snapshots, long snapshotBytes)
+      implements RecoveryReply {
+    public static final Protection NONE = new Protection(List.of(), List.of(), 0, 0);
+
+    public long pinnedBytes() {
+      return pins.stream().mapToLong(BackupPin::bytes).sum();
+    }
+  }
 }

@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import java.time.Duration;
+
 /** Backup of the metadata, and the operator's decisions when it is older than the disks. */
 public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   /** Answered by {@link RecoveryReply.State}. */
@@ -28,4 +30,27 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
    */
   @Tag(1403)
   record ReadBackup(long backup, long page) implements RecoveryRequest {}
+
+  /**
+   * Sets how long a complete backup keeps its data. Does nothing if its pin has ended. Answered by
+   * {@link MasterReply.Done}.
+   *
+   * @param pinMs 0 ends the pin
+   */
+  @Tag(3110)
+  record PinBackup(long backup, long pinMs) implements RecoveryRequest {
+    public static final Duration DEFAULT = Duration.ofHours(24);
+  }
+
+  /**
+   * Turns a leased file without a name into the newest backup on the cluster's own disks, and drops
+   * all but the previous one. Answered by {@link MasterReply.Done}.
+   */
+  @Tag(3111)
+  record KeepBackup(long backup, long inode, RecoveryReply.BackupInfo info)
+      implements RecoveryRequest {}
+
+  /** Answered by {@link RecoveryReply.Protection}. */
+  @Tag(3112)
+  record GetProtection() implements RecoveryRequest {}
 }

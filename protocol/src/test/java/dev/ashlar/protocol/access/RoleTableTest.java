@@ -35,6 +35,7 @@ class RoleTableTest {
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
           CommittedLookup CommittedGetAttr CommittedReadDir Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease
+          ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           """;
   private static final String WRITE =
       """
@@ -43,13 +44,16 @@ class RoleTableTest {
       AllocateChunks StageEdits CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
+      CreateSnapshot DeleteSnapshot SetSchedule
       """;
   private static final String SCAN =
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJournals
+      GetState ListBlocks GetActivity ListJournals GetProtection
       """;
+
+  private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test
   void clients() {
@@ -69,14 +73,16 @@ class RoleTableTest {
         READ
             + WRITE
             + SCAN
-            + "Administer Upgrade Start Accept Purge ReadBackup Revoke RotateKeys SalvageJournal GetConsole");
+            + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
+            + " SetQuota ReadManifest ReadBackupBlock"
+            + BACKUP);
   }
 
   @Test
   void servers() {
     assertAllows(
         PeerIdentity.of("m", IdentityRole.MASTER),
-        READ + WRITE + SCAN + "Introduce Join FenceJournal DeleteJournal");
+        READ + WRITE + SCAN + "Introduce Join FenceJournal DeleteJournal" + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic");

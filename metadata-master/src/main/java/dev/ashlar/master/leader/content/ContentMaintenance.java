@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -14,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Proposes the background work on extent maps: migration of level-1 rows and reclamation of
- * unpinned extents. Runs on the duty thread.
+ * Proposes the background work on extent maps: migration of level-1 rows, the first count of usage,
+ * and reclamation of unpinned extents. Runs on the duty thread.
  */
 public final class ContentMaintenance {
   private static final Logger LOG = LoggerFactory.getLogger(ContentMaintenance.class);
@@ -48,6 +49,11 @@ public final class ContentMaintenance {
         LOG.info(
             "Migration of file metadata to extents {}", migrating ? "is running" : "has finished");
       }
+    }
+    if (mayReclaim && !migrating && metadata.level() >= FeatureLevel.STEPWISE) {
+      long cursor = metadata.read(txn -> UsageLedger.cursor(new Tables(txn)));
+      int steps = cursor == UsageLedger.COUNTED ? 0 : cursor == 0 ? 1 : MIGRATION_STEPS;
+      commands.addAll(Collections.nCopies(steps, new ContentLogCommand.CountUsage()));
     }
     // One command at a time, so that client commands never wait behind the whole list.
     running = CompletableFuture.completedFuture(null);

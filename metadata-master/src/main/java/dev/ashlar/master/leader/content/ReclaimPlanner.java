@@ -2,8 +2,10 @@ package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.ContentLogCommand.Retained;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.extent.Reclamation;
+import dev.ashlar.master.state.table.ExtentRows;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
@@ -11,26 +13,54 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.Retention;
+import dev.ashlar.master.state.tree.SnapshotCommands;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.ToIntFunction;
+import java.util.stream.Gatherers;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Finds retired extents and deleted files that no reader has pinned. Each call scans a bounded
- * number of rows and continues where the last one stopped. Not thread-safe.
+ * Finds retired extents and deleted files that neither a reader nor a snapshot needs. Each call
+ * scans a bounded number of rows and continues where the last one stopped. A file whose rest only
+ * snapshots need leaves its queue, until it changes or one of them is deleted. Not thread-safe.
  *
- * <p>Pins are read after the transaction began. A reader that is not among them therefore opens a
- * version at least as new as the one seen here, and those versions are all kept.
+ * <p>Pins are read after the transaction began. A reader or a snapshot that is not among them
+ * therefore has a version at least as new as the one seen here, and those versions are all kept.
  */
+@NullMarked
 public final class ReclaimPlanner {
   private static final int ROWS_PER_CALL = 16 * Reclamation.ROWS_PER_COMMAND;
 
   private final ReadPins pins;
-  private byte[] retiredCursor = Table.RETIRED_EXTENTS.key();
+  private long nextRewritten;
+  private @Nullable FileScan scan;
   private byte[] deletedCursor = Table.DELETED_FILES.key();
+
+  /** A pass over the retired extents of one file, which may take several calls. */
+  private static final class FileScan {
+    final long inode;
+    final long stamp;
+    final Map<Long, Long> bytesBySnapshot = new TreeMap<>();
+    byte[] cursor;
+    boolean onlyForSnapshots = true;
+
+    FileScan(long inode, long stamp) {
+      this.inode = inode;
+      this.stamp = stamp;
+      cursor = Table.RETIRED_EXTENTS.key(inode);
+    }
+  }
 
   public ReclaimPlanner(ReadPins pins) {
     this.pins = pins;
@@ -39,82 +69,207 @@ public final class ReclaimPlanner {
   /** The commands to propose next. */
   public List<LogCommand> plan(Tables t) {
     pins.expire();
-    List<LogCommand> commands = new ArrayList<>();
-    planRetired(t, commands);
-    planDeleted(t, commands);
-    return commands;
+    Round round = new Round(t);
+    round.planRetired();
+    round.planDeleted();
+    return round.commands();
   }
 
-  private void planRetired(Tables t, List<LogCommand> commands) {
-    byte[] all = Table.RETIRED_EXTENTS.key();
-    List<Found<ExtentRow>> rows = t.page(ExtentRow.class, all, retiredCursor, ROWS_PER_CALL);
-    retiredCursor = rows.size() < ROWS_PER_CALL ? all : Keys.next(rows.getLast().key());
-    for (int from = 0; from < rows.size(); from += Reclamation.ROWS_PER_COMMAND) {
-      Map<Long, List<ExtentRow>> byFile = new TreeMap<>();
-      for (Found<ExtentRow> row :
-          rows.subList(from, Math.min(rows.size(), from + Reclamation.ROWS_PER_COMMAND))) {
-        byFile.computeIfAbsent(Keys.number(row.key(), 0), _ -> new ArrayList<>()).add(row.row());
-      }
-      List<Reclamation.Batch> batches = new ArrayList<>();
-      byFile.forEach((inode, retired) -> unpinned(t, inode, retired).ifPresent(batches::add));
-      if (!batches.isEmpty()) {
-        commands.add(new ContentLogCommand.ReclaimExtents(batches));
-      }
+  /** One call. */
+  private final class Round {
+    private final Tables t;
+    private final Retention retention;
+    private final List<LogCommand> purges = new ArrayList<>();
+    private final List<Reclamation.Batch> batches = new ArrayList<>();
+    private final List<Retained> retained = new ArrayList<>();
+
+    Round(Tables t) {
+      this.t = t;
+      retention = new Retention(t);
     }
-  }
 
-  private Optional<Reclamation.Batch> unpinned(Tables t, long inode, List<ExtentRow> retired) {
-    long[] pinned = pins.versions(inode);
-    if (pinned == null || t.isMapPinned(inode) || t.isBeingEdited(inode)) {
-      return Optional.empty();
-    }
-    FileMap map = Objects.requireNonNull(t.fileMap(inode));
-    ReadableVersions keep = new ReadableVersions(map.version(), pinned).intersect(map.readable());
-    retired.removeIf(keep::needs);
-    return retired.isEmpty()
-        ? Optional.empty()
-        : Optional.of(
-            new Reclamation.Batch(
-                inode,
-                keep,
-                retired.stream().mapToLong(ExtentRow::end).toArray(),
-                retired.stream().mapToLong(ExtentRow::died).toArray()));
-  }
-
-  private void planDeleted(Tables t, List<LogCommand> commands) {
-    byte[] all = Table.DELETED_FILES.key();
-    List<byte[]> keys = t.keysFrom(all, deletedCursor, ROWS_PER_CALL);
-    deletedCursor = keys.size() < ROWS_PER_CALL ? all : Keys.next(keys.getLast());
-    List<Long> batch = new ArrayList<>();
-    long batchRows = 0;
-    long budget = ROWS_PER_CALL;
-    for (byte[] key : keys) {
-      if (budget <= 0) {
-        deletedCursor = key;
-        break;
-      }
-      long inode = Keys.number(key, 0);
-      long[] pinned = pins.versions(inode);
-      if (pinned != null && pinned.length == 0 && !t.isMapPinned(inode)) {
-        long rows =
-            Math.clamp(Objects.requireNonNull(t.fileMap(inode)).totals().extents(), 1, budget);
-        budget -= rows;
-        if (batchRows + rows >= Reclamation.ROWS_PER_COMMAND) {
-          purge(batch, batchRows, commands);
-          batchRows = 0;
+    void planRetired() {
+      // Until the files are counted, their queue is incomplete.
+      Table queue =
+          UsageLedger.cursor(t) == UsageLedger.COUNTED
+              ? Table.REWRITTEN_FILES
+              : Table.RETIRED_EXTENTS;
+      for (int rows = 0; rows < ROWS_PER_CALL; ) {
+        FileScan file = scan;
+        if (file == null) {
+          List<byte[]> next = t.keysFrom(queue.key(), queue.key(nextRewritten), 1);
+          if (next.isEmpty()) {
+            nextRewritten = 0;
+            return;
+          }
+          long inode = Keys.number(next.getFirst(), 0);
+          file = new FileScan(inode, ExtentRows.Stamp.of(t, inode));
+          nextRewritten = inode + 1;
         }
-        batch.add(inode);
-        batchRows += rows;
+        rows += Math.max(1, advance(file, ROWS_PER_CALL - rows));
       }
     }
-    purge(batch, batchRows, commands);
+
+    /** Examines up to {@code limit} extents, and returns their number. */
+    private int advance(FileScan file, int limit) {
+      scan = null;
+      long[] pinned = pins.versions(file.inode);
+      FileMap map = t.fileMap(file.inode);
+      if (map == null
+          || pinned == null
+          || t.isMapPinned(file.inode)
+          || t.isBeingEdited(file.inode)) {
+        return 0;
+      }
+      List<Retention.Holder> holders = retention.holders(file.inode);
+      long[] needed =
+          LongStream.concat(
+                  Arrays.stream(pinned), holders.stream().mapToLong(Retention.Holder::version))
+              .toArray();
+      ReadableVersions keep = new ReadableVersions(map.version(), needed).intersect(map.readable());
+      List<Found<ExtentRow>> rows =
+          t.page(ExtentRow.class, Table.RETIRED_EXTENTS.key(file.inode), file.cursor, limit);
+      List<ExtentRow> unused = new ArrayList<>();
+      for (Found<ExtentRow> found : rows) {
+        ExtentRow extent = found.row();
+        Optional<Retention.Holder> holder = Retention.newestWith(holders, extent);
+        holder.ifPresent(
+            h -> file.bytesBySnapshot.merge(h.snapshot().id(), extent.length(), Long::sum));
+        file.onlyForSnapshots &= holder.isPresent();
+        if (!keep.needs(extent)) {
+          unused.add(extent);
+        }
+      }
+      for (List<ExtentRow> part :
+          unused.stream().gather(Gatherers.windowFixed(Reclamation.ROWS_PER_COMMAND)).toList()) {
+        batches.add(
+            new Reclamation.Batch(
+                file.inode,
+                keep,
+                part.stream().mapToLong(ExtentRow::end).toArray(),
+                part.stream().mapToLong(ExtentRow::died).toArray()));
+      }
+      if (rows.size() == limit) {
+        file.cursor = Keys.next(rows.getLast().key());
+        scan = file;
+      } else if (!file.bytesBySnapshot.isEmpty()) {
+        finish(file);
+      }
+      return rows.size();
+    }
+
+    /**
+     * A file that keeps changing stays queued, and costs a command only if its figures have
+     * changed.
+     */
+    private void finish(FileScan file) {
+      boolean settled = file.onlyForSnapshots && file.stamp == ExtentRows.Stamp.of(t, file.inode);
+      if (settled
+          || file.bytesBySnapshot.entrySet().stream()
+              .anyMatch(held ->
+                  held.getValue()
+                      != SnapshotCommands.retainedBytes(t, held.getKey(), file.inode, false))) {
+        retained.add(
+            new Retained(
+                file.inode,
+                false,
+                settled ? file.stamp : 0,
+                file.bytesBySnapshot.keySet().stream().mapToLong(id -> id).toArray(),
+                file.bytesBySnapshot.values().stream().mapToLong(bytes -> bytes).toArray()));
+      }
+    }
+
+    void planDeleted() {
+      byte[] all = Table.DELETED_FILES.key();
+      List<byte[]> keys = t.keysFrom(all, deletedCursor, ROWS_PER_CALL);
+      deletedCursor = keys.size() < ROWS_PER_CALL ? all : Keys.next(keys.getLast());
+      InodeCommands purge = new InodeCommands(ContentLogCommand.PurgeFiles::new, purges);
+      InodeCommands retire = new InodeCommands(ContentLogCommand.RetireDeleted::new, purges);
+      long budget = ROWS_PER_CALL;
+      for (byte[] key : keys) {
+        if (budget <= 0) {
+          deletedCursor = key;
+          break;
+        }
+        long inode = Keys.number(key, 0);
+        long[] pinned = pins.versions(inode);
+        if (pinned != null && pinned.length == 0 && !t.isMapPinned(inode)) {
+          FileMap map = Objects.requireNonNull(t.fileMap(inode));
+          List<Retention.Holder> holders = retention.holders(inode);
+          long rows = Math.clamp(map.totals().extents(), 1, budget);
+          if (holders.isEmpty()) {
+            purge.add(inode, rows);
+          } else if (holders.getFirst().version() < map.version() && map.totals().extents() > 0) {
+            retire.add(inode, rows);
+          } else {
+            retained.add(
+                new Retained(
+                    inode,
+                    true,
+                    0,
+                    new long[] {holders.getFirst().snapshot().id()},
+                    new long[] {map.totals().bytes()}));
+            rows = 1;
+          }
+          budget -= rows;
+        }
+      }
+      purge.flush();
+      retire.flush();
+    }
+
+    List<LogCommand> commands() {
+      List<LogCommand> commands = new ArrayList<>();
+      split(batches, batch -> batch.ends().length)
+          .forEach(part -> commands.add(new ContentLogCommand.ReclaimExtents(part)));
+      split(retained, file -> file.snapshots().length)
+          .forEach(part -> commands.add(new ContentLogCommand.RetainFiles(part)));
+      commands.addAll(purges);
+      return commands;
+    }
   }
 
-  /** Empties the batch into as many commands as its rows need. */
-  private static void purge(List<Long> batch, long rows, List<LogCommand> commands) {
-    for (long done = 0; done < rows; done += Reclamation.ROWS_PER_COMMAND) {
-      commands.add(new ContentLogCommand.PurgeFiles(batch.stream().mapToLong(i -> i).toArray()));
+  /** Divides items into lists whose rows fit into one command. */
+  private static <T> List<List<T>> split(List<T> items, ToIntFunction<T> rows) {
+    List<List<T>> parts = new ArrayList<>();
+    int left = 0;
+    for (T item : items) {
+      if (rows.applyAsInt(item) > left) {
+        parts.add(new ArrayList<>());
+        left = Reclamation.ROWS_PER_COMMAND;
+      }
+      parts.getLast().add(item);
+      left -= rows.applyAsInt(item);
     }
-    batch.clear();
+    return parts;
+  }
+
+  /** Collects inodes into as many commands as their rows need. */
+  private static final class InodeCommands {
+    private final Function<long[], LogCommand> command;
+    private final List<LogCommand> target;
+    private final List<Long> inodes = new ArrayList<>();
+    private long rows;
+
+    InodeCommands(Function<long[], LogCommand> command, List<LogCommand> target) {
+      this.command = command;
+      this.target = target;
+    }
+
+    void add(long inode, long itsRows) {
+      if (rows + itsRows >= Reclamation.ROWS_PER_COMMAND) {
+        flush();
+      }
+      inodes.add(inode);
+      rows += itsRows;
+    }
+
+    void flush() {
+      for (; rows > 0; rows -= Reclamation.ROWS_PER_COMMAND) {
+        target.add(command.apply(inodes.stream().mapToLong(inode -> inode).toArray()));
+      }
+      inodes.clear();
+      rows = 0;
+    }
   }
 }

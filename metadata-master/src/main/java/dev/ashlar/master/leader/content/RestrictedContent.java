@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
@@ -175,8 +176,9 @@ public final class RestrictedContent {
     return metadata.read(txn -> {
       Tables t = new Tables(txn);
       long group = new BlockQueries(txn).groupOf(topology, disk, block.chunk()).orElse(0);
-      if (t.filesOfChunk(group, block.chunk(), ExtentRequest.MAX_LIMIT).stream()
-          .noneMatch(new Permissions(t, caller)::mayRead)) {
+      if (new Retention(t)
+          .users(group, block.chunk(), ExtentRequest.MAX_LIMIT).stream()
+              .noneMatch(new Permissions(t, caller)::mayRead)) {
         return false;
       }
       ChunkPlace place =

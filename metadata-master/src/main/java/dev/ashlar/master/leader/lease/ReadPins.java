@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.lease;
 
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -44,11 +45,11 @@ public final class ReadPins {
 
   /** Protects every version of a file until {@link #endOpen}, while a reader learns its version. */
   public synchronized void beginOpen(long inode) {
-    opening.merge(inode, 1, Integer::sum);
+    opening.merge(SnapshotIds.inode(inode), 1, Integer::sum);
   }
 
   public synchronized void endOpen(long inode) {
-    opening.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1);
+    opening.computeIfPresent(SnapshotIds.inode(inode), (_, count) -> count == 1 ? null : count - 1);
   }
 
   /** Creates or renews a pin. */
@@ -107,13 +108,14 @@ public final class ReadPins {
 
   private Pin renewed(long inode, Key key) {
     Pin pin =
-        pins.computeIfAbsent(inode, _ -> new HashMap<>()).computeIfAbsent(key, _ -> new Pin());
+        pins.computeIfAbsent(SnapshotIds.inode(inode), _ -> new HashMap<>())
+            .computeIfAbsent(key, _ -> new Pin());
     pin.untilNs = clock.getAsLong() + termNs;
     return pin;
   }
 
   private Map<Key, Pin> of(long inode) {
-    return pins.getOrDefault(inode, Map.of());
+    return pins.getOrDefault(SnapshotIds.inode(inode), Map.of());
   }
 
   /** Whether blocks that an inode released at this log time must stay. */

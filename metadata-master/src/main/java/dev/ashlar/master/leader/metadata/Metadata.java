@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -107,6 +108,7 @@ public final class Metadata {
       case CloneRange _,
           PosixCommand.CreateHeld _,
           PosixCommand.Delegate _,
+          TreeCommand.CreateSnapshot _,
           PosixCommand.CreateUnnamed _,
           PosixCommand.MakeSpecial _ ->
           store.full();

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -18,6 +19,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -151,9 +153,11 @@ public final class CommandGuard {
       case PosixCommand.CommitSmallFiles m ->
           m.files().forEach(file -> write(file.inode(), Command.Link.NONE));
       case ExtentCommand.CloneRange m -> {
-        permissions.requireRead(m.source());
+        readers(m.source()).requireRead(m.source());
         write(m.inode(), Command.Link.NONE);
       }
+      case TreeCommand m when caller.uid() == 0 && !(m instanceof TreeCommand.SetQuota) ->
+          permissions.require(m.directory(), Mode.WRITE);
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->
@@ -218,8 +222,13 @@ public final class CommandGuard {
 
   private void requireOpenable(long inode) {
     if (!permissions.mayUse(inode, Mode.WRITE)) {
-      permissions.requireRead(inode);
+      readers(inode).requireRead(inode);
     }
+  }
+
+  /** The permissions for reading an inode, which may be in a snapshot. */
+  private Permissions readers(long inode) {
+    return SnapshotIds.isFrozen(inode) ? new Permissions(c.stored(), caller) : permissions;
   }
 
   /** Unlocking is always allowed, and so are locks on a deleted file. */

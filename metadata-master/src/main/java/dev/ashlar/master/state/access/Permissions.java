@@ -186,7 +186,18 @@ public final class Permissions {
     throw denied(row, (wanted & Mode.WRITE) != 0 ? "no write permission" : "no read permission");
   }
 
-  InodeRow visible(long inode) {
+  /** Whether the caller may read everything below a directory, whatever its modes. */
+  public boolean mayReadWholeTree(long directory) {
+    return caller.uid() == 0 && allows(directory, Mode.READ);
+  }
+
+  public void requireWholeTree(long directory) {
+    if (!mayReadWholeTree(directory)) {
+      throw denied(visible(directory), "this needs credentials without a uid");
+    }
+  }
+
+  public InodeRow visible(long inode) {
     requireUse(inode, STAT);
     return Inodes.existing(t, inode);
   }

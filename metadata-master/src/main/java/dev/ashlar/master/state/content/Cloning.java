@@ -9,7 +9,9 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -29,21 +31,32 @@ record Cloning(Changes c, CloneRange m) {
     ExtentEdits.requireRange(m.offset(), m.length());
     ExtentEdits.requireRange(m.sourceOffset(), m.length());
     ExtentEdits.requireSize(file.attr(), m.offset() + m.length());
-    long version = new ExtentView(c).readable(m.source(), m.sourceVersion());
+    long version =
+        new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
+            .readable(m.source(), m.sourceVersion());
+    Quotas quotas = new Quotas(c);
+    quotas.requireGrowth(
+        file,
+        () ->
+            quotas.allocated(source(), version, m.sourceOffset(), m.sourceOffset() + m.length())
+                - quotas.allocated(
+                    m.inode(),
+                    file.attr().version(),
+                    m.offset(),
+                    Math.min(file.attr().size(), m.offset() + m.length())));
     if (!c.isBounded() || m.length() == 0) {
       return copy(file, unboundedPage(version));
     }
     long end = m.atomic() ? m.sourceOffset() + m.length() : prefixEnd();
     Continuation.ContentChange change = ContentChanges.of(m, file.attr(), end - m.sourceOffset());
-    c.spend(ContentChanges.migrationCost(c, m.source(), c.budget()));
-    c.spend(new VersionScan(c, m.source(), version, m.sourceOffset(), end).cost(c.budget()));
+    c.spend(ContentChanges.migrationCost(c, source(), c.budget()));
+    c.spend(new VersionScan(c, source(), version, m.sourceOffset(), end).cost(c.budget()));
     if (ContentChanges.tryReserve(c, file.attr(), change)) {
       return copy(
           file,
-          new ExtentView(c)
-              .page(m.source(), version, m.sourceOffset(), end, Integer.MAX_VALUE - 1));
+          new ExtentView(c).page(source(), version, m.sourceOffset(), end, Integer.MAX_VALUE - 1));
     }
-    StepwiseEdit.start(c, change, m.source(), version);
+    StepwiseEdit.start(c, change, source(), version);
     return new MasterReply.Done();
   }
 
@@ -51,19 +64,18 @@ record Cloning(Changes c, CloneRange m) {
   private long prefixEnd() {
     int limit = c.budget() / 2;
     long end = m.sourceOffset() + m.length();
-    List<ExtentRow> first = new ExtentView(c).current(m.source(), m.sourceOffset(), end, limit);
+    List<ExtentRow> first = new ExtentView(c).current(source(), m.sourceOffset(), end, limit);
     return first.size() < limit ? end : first.getLast().offset();
   }
 
   private ExtentView.Page unboundedPage(long version) {
     long end = m.sourceOffset() + m.length();
     int limit = m.atomic() ? ExtentCommand.MAX_ATOMIC_EDITS : LEVEL_2_STEP;
-    ExtentView.Page page =
-        new ExtentView(c).page(m.source(), version, m.sourceOffset(), end, limit);
+    ExtentView.Page page = new ExtentView(c).page(source(), version, m.sourceOffset(), end, limit);
     if (m.atomic() && page.end() < end) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
-          Inodes.path(c, m.source())
+          Inodes.path(c, source())
               + ": the range has more than "
               + ExtentCommand.MAX_ATOMIC_EDITS
               + " extents: clone it in smaller ranges");
@@ -77,7 +89,7 @@ record Cloning(Changes c, CloneRange m) {
       return new Cloned(file.attr(), 0);
     }
     c.accept();
-    c.oldRows().migrateRange(m.source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
+    c.oldRows().migrateRange(source(), m.sourceOffset(), page.end(), Integer.MAX_VALUE);
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(m.offset(), m.offset() + length);
     for (ExtentRow extent : page.extents()) {
@@ -89,5 +101,10 @@ record Cloning(Changes c, CloneRange m) {
         Attrs.content(file.attr(), Math.max(file.attr().size(), m.offset() + length), 0, c.nowNs());
     c.putAttr(file, attr);
     return new Cloned(attr, length);
+  }
+
+  /** The inode that has the extents, also if the source is in a snapshot. */
+  private long source() {
+    return SnapshotIds.inode(m.source());
   }
 }

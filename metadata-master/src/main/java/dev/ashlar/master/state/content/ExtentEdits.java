@@ -24,7 +24,7 @@ import java.util.Objects;
 import java.util.function.IntToLongFunction;
 
 /** Checks and applies the edits of a file's extent map that a command lists. */
-final class ExtentEdits {
+public final class ExtentEdits {
   /** The most {@link ExtentCommand.StageEdits} parts of one commit. */
   static final int MAX_PARTS = 256;
 
@@ -108,7 +108,7 @@ final class ExtentEdits {
     }
   }
 
-  static void requireRange(long offset, long length) {
+  public static void requireRange(long offset, long length) {
     if (offset < 0 || length < 0 || offset > Long.MAX_VALUE - length) {
       throw new Refusal(
           ErrorCode.INVALID, "Invalid range: " + length + " bytes at offset " + offset);

@@ -33,6 +33,7 @@ import dev.ashlar.protocol.message.CommitFiles.Created;
 import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.CommitFiles.Leased;
 import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -111,6 +112,7 @@ public final class FileCommits {
     InodeRow file = check(target, next);
     ExtentEdits.requireCount(m.parts(), ExtentEdits.MAX_PARTS, "parts of a commit");
     ExtentEdits.requireCommandSize(m.chunks(), next.edits());
+    namer.checkQuota(file, next.name(), () -> allEdits(m, next), next.size());
     ContentChange change = ContentChanges.of(kind, target, next, m.parts(), m.chunks());
     if (StepwiseEdit.startIfLarge(c, file.attr(), change)) {
       return new MasterReply.Done();
@@ -124,6 +126,14 @@ public final class FileCommits {
     ExtentEdits.apply(c, file, all.edits(), chunks, next.size(), next.modifiedNs());
     Attr attr = namer.finish(m.inode(), next.name(), target.release());
     return FilesCommitted.of(attr, new ExtentView(c).usage(attr), spares);
+  }
+
+  private List<ExtentCommand.Edit> allEdits(CommitFiles m, File next) {
+    List<ExtentCommand.Edit> edits = new ArrayList<>(next.edits());
+    for (int part = 0; part < m.parts() && edits.size() < ExtentCommand.MAX_ATOMIC_EDITS; part++) {
+      edits.addAll(ExtentEdits.part(c, m.inode(), part).edits());
+    }
+    return edits;
   }
 
   /** Checks the next version of a leased file. If all is well, clears the set-ID bits it loses. */
@@ -186,6 +196,7 @@ public final class FileCommits {
   /** Refuses before it changes anything, because the other files of the pack go ahead. */
   private Attr replaceContent(Leased target, File next, Map<Integer, ChunkRow> chunks) {
     InodeRow file = check(target, next);
+    namer.checkQuota(file, null, next::edits, next.size());
     Attr attr = ExtentEdits.nextVersion(c, file.attr(), next.size(), next.modifiedNs());
     FileMap map = c.fileMap(target.inode());
     boolean simple =
@@ -221,6 +232,7 @@ public final class FileCommits {
       requirePolicy(name, policy, Policies.of(c.policyOf(extent.get().group())));
     }
 
+    namer.checkQuota(name, file::size);
     long inode = c.nextInode();
     int gid = Namespace.group(directory, target.gid());
     Attr empty =

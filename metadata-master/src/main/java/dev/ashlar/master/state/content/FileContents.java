@@ -78,7 +78,11 @@ public final class FileContents {
     Journals.fileDeleted(c, inode);
     switch (row.attr().type()) {
       case FILE, PACK -> deleteContent(row.attr());
-      case DIRECTORY, SYMLINK -> {}
+      case DIRECTORY -> {
+        c.delete(Table.QUOTAS.key(inode));
+        c.deleteAll(Table.SCHEDULES.key(inode));
+      }
+      case SYMLINK -> {}
     }
     c.deleteAll(Table.XATTRS.key(inode));
     c.removeInode(inode);

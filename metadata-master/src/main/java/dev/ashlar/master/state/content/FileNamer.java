@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
@@ -8,12 +9,17 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
 import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import java.util.List;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,7 +85,38 @@ public final class FileNamer {
     return parents.existing;
   }
 
+  /** Refuses unless the quotas admit a file of so many allocated bytes under a checked name. */
+  public void checkQuota(Name name, LongSupplier bytes) {
+    if (Quotas.any(c)) {
+      Parents parents = resolve(name);
+      long directory = parents.existing.attr().inode();
+      new Quotas(c)
+          .requireNewFile(
+              directory,
+              parents.missing.size(),
+              parents.missing.isEmpty() ? c.entry(directory, name.name()) : null,
+              bytes);
+    }
+  }
+
+  /**
+   * Refuses unless the quotas admit the next version of a file, under its name or a checked new
+   * one.
+   */
+  public void checkQuota(
+      InodeRow file, @Nullable Name name, Supplier<List<Edit>> edits, long size) {
+    Quotas quotas = new Quotas(c);
+    LongSupplier growth = () -> quotas.growth(file.attr(), edits.get(), size);
+    if (name == null) {
+      quotas.requireGrowth(file, growth);
+    } else {
+      checkQuota(
+          name, () -> new ExtentView(c).usage(file.attr()).allocatedBytes() + growth.getAsLong());
+    }
+  }
+
   private Parents resolve(Name name) {
+    TreeGuard.requireLive(name.parent());
     InodeRow directory = Inodes.directory(c, name.parent());
     List<String> path = name.directories();
     int found = 0;

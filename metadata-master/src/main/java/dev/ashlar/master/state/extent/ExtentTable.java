@@ -4,7 +4,9 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import java.util.List;
@@ -22,6 +24,13 @@ public final class ExtentTable {
 
   static byte[] key(long inode, long end, long died) {
     return died == 0 ? Table.EXTENTS.key(inode, end) : Table.RETIRED_EXTENTS.key(inode, end, died);
+  }
+
+  /** The extent that a key of CHUNK_REFERENCES names. */
+  public static @Nullable ExtentRow referenced(Tables t, byte[] reference) {
+    return t.get(
+        ExtentRow.class,
+        key(Keys.number(reference, 1), Keys.number(reference, 2), Keys.number(reference, 3)));
   }
 
   public FileMap map() {

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.Range;
@@ -31,6 +33,9 @@ import java.util.TreeMap;
 public final class ExtentView {
   public static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
 
+  /** Snapshots have no totals. Holes beyond this many extents of a file count as data. */
+  private static final int FROZEN_USAGE_EXTENTS = 256;
+
   private final Tables t;
 
   public ExtentView(Tables t) {
@@ -40,11 +45,29 @@ public final class ExtentView {
   /** All extents of a range that ends at {@code end}, in order and clipped to it. */
   public record Page(List<ExtentRow> extents, long end) {}
 
-  /** Resolves {@link ExtentCommand#LATEST}, and refuses a version that is not complete. */
-  public long readable(long inode, long version) {
-    if (version == ExtentCommand.LATEST) {
-      return Inodes.file(t, inode).attr().version();
+  /**
+   * Resolves {@link ExtentCommand#LATEST}, and refuses a version that is not complete.
+   *
+   * @param id an inode, which may be in a snapshot
+   */
+  public long readable(long id, long version) {
+    if (version == ExtentCommand.LATEST && !SnapshotIds.isFrozen(id)) {
+      return Inodes.file(t, id).attr().version();
     }
+    InodeRow frozen =
+        SnapshotIds.isFrozen(id) && (version == ExtentCommand.LATEST || t.inode(id) != null)
+            ? Inodes.file(t, id)
+            : null;
+    long wanted =
+        frozen != null && version == ExtentCommand.LATEST ? frozen.attr().version() : version;
+    if (frozen == null || frozen.attr().size() > 0 || frozen.attr().version() != wanted) {
+      requireComplete(SnapshotIds.inode(id), wanted);
+    }
+    return wanted;
+  }
+
+  private void requireComplete(long inode, long version) {
+
     FileMap map = t.fileMap(inode);
     long newest =
         t.inode(inode) != null
@@ -61,11 +84,11 @@ public final class ExtentView {
                   ? " (after 'ashlar upgrade', readers keep the version they opened)"
                   : ""));
     }
-    return version;
   }
 
   /** Up to {@code limit} extents of a {@link #readable} version in a range. */
-  public Page page(long inode, long version, long from, long to, int limit) {
+  public Page page(long id, long version, long from, long to, int limit) {
+    long inode = SnapshotIds.inode(id);
     List<ExtentRow> found = new ArrayList<>();
     if (from >= to) {
       return new Page(found, to);
@@ -160,6 +183,14 @@ public final class ExtentView {
 
   /** The totals of a file. Seams are counted only between migrated extents. */
   public Usage usage(Attr file) {
+    if (SnapshotIds.isFrozen(file.inode())) {
+      Page first = page(file.inode(), file.version(), 0, file.size(), FROZEN_USAGE_EXTENTS);
+      return new Usage(
+          first.extents().stream().mapToLong(ExtentRow::length).sum() + file.size() - first.end(),
+          first.extents().size(),
+          0,
+          0);
+    }
     FileMap map = t.fileMap(file.inode());
     MapTotals totals = map == null ? MapTotals.EMPTY : map.totals();
     for (ExtentRow extent : unmigrated(file.inode(), 0, Long.MAX_VALUE, Integer.MAX_VALUE)) {

@@ -83,4 +83,15 @@ public final class Reclamation {
       }
     }
   }
+
+  /** Retires current extents of deleted files within the budget. */
+  public void retire(long[] inodes) {
+    for (long inode : inodes) {
+      FileMap map = c.fileMap(inode);
+      if (c.budget() > 0 && map != null && map.deleted() && !c.isMapPinned(inode)) {
+        var _ = new ExtentEditor(c, inode, map.version() + 1).punchWithinBudget(0, Long.MAX_VALUE);
+        c.delete(Table.DELETED_ATTRS.key(inode));
+      }
+    }
+  }
 }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
+import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -67,7 +68,11 @@ final class ExtentFormat implements ContentFormat {
     ChunkEntry entry = t.entryOf(extent);
     ChunkRow row = t.chunkOf(extent);
     boolean exclusive = entry.inode() == inode && entry.pack() == 0 && !entry.cloned();
-    return exclusive && extent.length() == row.storedLength() ? row : null;
+    return exclusive
+            && extent.length() == row.storedLength()
+            && !BackupPins.isPinned(t, row.chunk())
+        ? row
+        : null;
   }
 
   @Override
@@ -95,6 +100,7 @@ final class ExtentFormat implements ContentFormat {
     if (prefix == null
         || prefix.chunk() != row.chunk()
         || prefix.length() > row.storedLength()
+        || BackupPins.isPinned(c, row.chunk())
         || (c.isBounded() && c.entryOf(prefix).references() > MAX_EXTENDED_REFERENCES)
         || !new ExtentView(c)
             .liveRanges(row.chunk())

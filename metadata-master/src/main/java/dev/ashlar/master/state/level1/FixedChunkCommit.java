@@ -11,9 +11,11 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
@@ -32,19 +34,24 @@ record FixedChunkCommit(
     InodeRow file = Inodes.file(c, m.inode());
     Policy policy = LeaseTable.writerPolicy(c, file.attr());
     FileContents.requireValidSize(m.size(), policy);
+    Name name = FileNamer.nameOf(m.link());
+    if (Quotas.any(c)) {
+      namer.check(file, name, m.release());
+      namer.checkQuota(file, name, () -> ContentChanges.of(m, policy).last().edits(), m.size());
+    }
     if (c.isBounded() && StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m, policy))) {
-      namer.check(file, FileNamer.nameOf(m.link()), m.release());
+      namer.check(file, name, m.release());
       return new MasterReply.Done();
     }
     List<Accepted> accepted = check(m, policy);
-    namer.check(file, FileNamer.nameOf(m.link()), m.release());
+    namer.check(file, name, m.release());
 
     for (Accepted a : accepted) {
       c.removeStaged(m.inode(), a.index(), a.staged());
       ContentFormat.of(c, contents).publish(file.attr(), a);
     }
     contents.resize(file, m.size(), m.modifiedNs());
-    return new AttrReply(namer.finish(m.inode(), FileNamer.nameOf(m.link()), m.release()));
+    return new AttrReply(namer.finish(m.inode(), name, m.release()));
   }
 
   private List<Accepted> check(Command.Commit m, Policy policy) {

@@ -141,6 +141,8 @@ final class PackCommit {
               + target.policy);
     }
 
+    new FileNamer(c, names)
+        .checkQuota(Name.of(link.parent(), link.name(), link.replace()), f::length);
     EntryRow existing = c.entry(link.parent(), link.name());
     if (existing != null) {
       names.remove(link.parent(), link.name(), existing);

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -199,6 +200,12 @@ public final class Namespace {
   private void requireEmpty(long directory) {
     if (Inodes.directory(c, directory).attr().size() != 0) {
       throw new Refusal(ErrorCode.NOT_EMPTY, Inodes.path(c, directory) + ": directory not empty");
+    }
+    if (SnapshotRow.anyOf(c, directory)) {
+      throw new Refusal(
+          ErrorCode.NOT_EMPTY,
+          Inodes.path(c, directory)
+              + ": the directory has snapshots; remove them first with 'ashlar snapshot rm'");
     }
   }
 

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -77,6 +78,12 @@ record CommandTargets(List<Long> directories, List<Long> inodes, List<Long> subt
       case PosixCommand.SetLocks m -> inodes.add(m.key().inode());
       case ExtentCommand.SetFilePolicy m -> inodes.add(m.inode());
       case ExtentCommand.CloneRange m -> inodes.add(m.source());
+      case TreeCommand.CreateSnapshot m when !m.recall() -> {}
+      case TreeCommand.DeleteSnapshot _ -> {}
+      case TreeCommand m -> {
+        directories.add(m.directory());
+        subtrees.add(m.directory());
+      }
       default -> {} // it needs a lease, or names no inode
     }
   }

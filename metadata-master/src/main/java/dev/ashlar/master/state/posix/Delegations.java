@@ -9,6 +9,8 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.SnapshotFence;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -107,6 +109,15 @@ public final class Delegations {
         .toList();
   }
 
+  /** The delegations that have inodes below a directory. */
+  static Stream<Row> below(Tables t, List<Long> directories) {
+    return directories.isEmpty()
+        ? Stream.empty()
+        : t.all(Row.class, Table.DELEGATIONS.key()).stream()
+            .map(Tables.Found::row)
+            .filter(row -> Arrays.stream(row.ancestors).anyMatch(directories::contains));
+  }
+
   /** Whether a recall would revoke the delegation. */
   public static boolean isLapsed(Tables t, Row row) {
     return LeaseGrace.isLapsed(t, row.hold.clientLease());
@@ -126,7 +137,8 @@ public final class Delegations {
   }
 
   /**
-   * A directory that would inherit an ACL is not delegated, because clients do not predict that.
+   * A directory that would inherit an ACL or a quota is not delegated, because clients do not
+   * predict those.
    */
   PosixReply.Delegated delegate(long client, PosixCommand.Delegate m, Namespace namespace) {
     c.requireLevel(FeatureLevel.STEPWISE, "Delegating a directory");
@@ -138,7 +150,9 @@ public final class Delegations {
         || row.next == row.end
         || ancestors.length > MAX_ANCESTORS
         || Holds.isRecalled(c, m.hold())
-        || Acls.find(c, parent, Acl.DEFAULT) != null) {
+        || Acls.find(c, parent, Acl.DEFAULT) != null
+        || !Quotas.above(c, parent).isEmpty()
+        || SnapshotFence.covers(c, parent)) {
       return new PosixReply.Delegated(namespace.mkdir(m.directory()).attr(), 0, "");
     }
     Attr directory =
@@ -192,14 +206,9 @@ public final class Delegations {
         targets.inodes().stream()
             .flatMap(inode -> covering(c, inode).stream())
             .filter(row -> row.client != client);
-    Stream<Row> below =
-        targets.subtrees().isEmpty()
-            ? Stream.empty()
-            : c.all(Row.class, Table.DELEGATIONS.key()).stream()
-                .map(Tables.Found::row)
-                .filter(row -> Arrays.stream(row.ancestors).anyMatch(targets.subtrees()::contains));
+
     List<Long> ends =
-        Stream.of(byName, byInode, below)
+        Stream.of(byName, byInode, below(c, targets.subtrees()))
             .flatMap(rows -> rows)
             .filter(row -> permitted || !isLapsed(c, row))
             .map(Row::end)

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -38,6 +39,16 @@ public final class QueryTargets {
                 .filter(row -> row.client() != client)
                 .ifPresent(row -> found.put(row.end(), row));
     visit(t, query, visitor);
+    long tree =
+        switch (query) {
+          case TreeRequest.GetTreeUsage m when m.recall() -> m.directory();
+          case TreeRequest.Compare m -> Math.min(m.from(), m.to());
+          default -> 0;
+        };
+    if (tree != 0) {
+      visitor.accept(tree);
+      Delegations.below(t, List.of(tree)).forEach(row -> found.put(row.end(), row));
+    }
     return List.copyOf(found.values());
   }
 

@@ -15,12 +15,16 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -33,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The cluster row, inode rows, file maps, chunk entries and counters are buffered until {@link
  * #flush}. Other rows are written immediately, so that scans see them, and {@link #rollBack}
- * restores them.
+ * restores them. Snapshots are not visible, so no command can change one.
  */
 public final class Changes extends Tables {
   /** The default {@link #budget}. It decides results, so changing it needs a feature level. */
@@ -45,6 +49,10 @@ public final class Changes extends Tables {
   private static final int MAX_HELD_CHUNKS = 1_024;
 
   private final WriteTxn txn;
+  private final Tables stored;
+  private final CopyOnWrite writer;
+  private final Map<Long, Totals> reserved = new HashMap<>();
+  private @Nullable BackupPins pins;
   private long nowNs;
   private final Function<Changes, OldRows> oldRows;
   private final Map<Long, Counts> counts = new TreeMap<>();
@@ -69,7 +77,9 @@ public final class Changes extends Tables {
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
   public Changes(WriteTxn txn, long timeNs, int budget, Function<Changes, OldRows> oldRows) {
-    super(txn);
+    super(txn, false);
+    stored = new Tables(txn);
+    writer = new CopyOnWrite(txn, Tables.plain(txn));
     this.oldRows = oldRows;
     this.budget = budget;
     this.txn = txn;
@@ -77,6 +87,16 @@ public final class Changes extends Tables {
     level = before.level();
     nowNs = Math.max(before.row().timeNs(), timeNs);
     cluster = ClusterRows.time(before.row(), nowNs);
+  }
+
+  /** The tables with the snapshots, and without the buffered changes of this command. */
+  public Tables stored() {
+    return stored;
+  }
+
+  /** By directory, what this command has been allowed to add under quotas so far. */
+  public Map<Long, Totals> reserved() {
+    return reserved;
   }
 
   public OldRows oldRows() {
@@ -181,6 +201,7 @@ public final class Changes extends Tables {
 
   public void flush() {
     chunkEntries.values().forEach(this::flushChunk);
+    flushUsage();
     fileMaps.forEach((inode, map) -> flushFileMap(inode, map.orElse(null)));
     ClusterHeader after = new ClusterHeader(cluster, level);
     if (!after.equals(before)) {
@@ -188,9 +209,32 @@ public final class Changes extends Tables {
     }
     inodes.forEach((inode, row) -> {
       byte[] key = Table.INODES.key(inode);
-      row.ifPresentOrElse(r -> txn.put(key, Encoding.encode(r)), () -> txn.delete(key));
+      row.ifPresentOrElse(r -> writer.put(key, Encoding.encode(r)), () -> writer.delete(key));
     });
     counts.forEach(this::flushCounts);
+  }
+
+  private void flushUsage() {
+    long cursor = inodes.isEmpty() && fileMaps.isEmpty() ? 0 : UsageLedger.cursor(this);
+    if (cursor == 0) {
+      return;
+    }
+    Set<Long> changed = new LinkedHashSet<>(inodes.keySet());
+    changed.addAll(fileMaps.keySet());
+    List<UsageLedger.Change> changes = new ArrayList<>();
+    for (long inode : changed) {
+      InodeRow old = inode < before.row().nextInode() ? stored.inode(inode) : null;
+      InodeRow row = inode(inode);
+      if (old != null || row != null) {
+        FileMap oldMap = old == null || old.attr().isDirectory() ? null : stored.fileMap(inode);
+        changes.add(
+            new UsageLedger.Change(
+                inode, old, oldMap, row, fileMaps.containsKey(inode) ? fileMap(inode) : oldMap));
+      }
+    }
+    UsageLedger ledger = new UsageLedger(stored);
+    ledger.record(changes, cursor);
+    ledger.store(this);
   }
 
   private void flushCounts(long group, Counts changed) {
@@ -201,29 +245,40 @@ public final class Changes extends Tables {
     }
   }
 
-  /** Deletes a chunk that the command left without references; else stores and indexes it. */
+  /** Deletes a chunk that neither an extent nor a backup needs; else stores and indexes it. */
   private void flushChunk(ChunkEntry entry) {
     ChunkRow row = Objects.requireNonNull(entry.row());
-    GroupRow group = groupOf(row);
     boolean referenced = entry.references() > 0;
-    byte[] key = Table.CHUNK_INDEX.key(row.group(), row.chunk());
-    if (referenced) {
-      txn.put(key, Encoding.encode(entry));
+    if (referenced || keepForBackup(row)) {
+      txn.put(Table.CHUNK_INDEX.key(row.group(), row.chunk()), Encoding.encode(entry));
     } else {
-      txn.delete(key);
-      countChunk(Chunks.current(row, group), -1);
-      queueDeletion(
-          row.group(),
-          row.chunk(),
-          row.version(),
-          entry.pack() == 0 ? entry.inode() : entry.pack());
+      deleteChunk(entry);
     }
     setMember(
         Table.CHUNK_CANDIDATES.key(row.chunk(), row.group()),
-        referenced && entry.mayBeCandidate(Policies.of(group.policy())));
+        referenced && entry.mayBeCandidate(Policies.of(groupOf(row).policy())));
     if (entry.pack() != 0) {
       setMember(Table.PACK_NUMBERS.key(entry.pack(), row.group(), row.chunk()), referenced);
     }
+  }
+
+  private boolean keepForBackup(ChunkRow row) {
+    ChunkEntry old = isBounded() ? stored.chunkEntry(row.group(), row.chunk()) : null;
+    if (old == null || old.row() == null) {
+      return false;
+    }
+    if (pins == null) {
+      pins = new BackupPins(this);
+    }
+    return old.references() == 0 || pins.keep(row, Long.MAX_VALUE);
+  }
+
+  void deleteChunk(ChunkEntry entry) {
+    ChunkRow row = Objects.requireNonNull(entry.row());
+    delete(Table.CHUNK_INDEX.key(row.group(), row.chunk()));
+    countChunk(Chunks.current(row, groupOf(row)), -1);
+    queueDeletion(
+        row.group(), row.chunk(), row.version(), entry.pack() == 0 ? entry.inode() : entry.pack());
   }
 
   private void flushFileMap(long inode, @Nullable FileMap map) {
@@ -243,6 +298,17 @@ public final class Changes extends Tables {
     }
     if (file == null) {
       setMember(Table.DELETED_FILES.key(inode), map != null);
+    }
+    if (!created && isBounded() && UsageLedger.cursor(this) != 0) {
+      byte[] key = Table.REWRITTEN_FILES.key(inode);
+      if (hasRetiredExtents(inode)) {
+        txn.put(
+            key,
+            Encoding.encode(
+                new ExtentRows.Stamp(Math.max(nowNs, ExtentRows.Stamp.of(this, inode) + 1))));
+      } else {
+        txn.delete(key);
+      }
     }
   }
 
@@ -287,7 +353,7 @@ public final class Changes extends Tables {
 
   public void put(byte[] key, byte[] value) {
     remember(key);
-    txn.put(key, value);
+    writer.put(key, value);
   }
 
   /** Writes a row whose key is known to be unused, which saves a lookup for the undo log. */
@@ -295,12 +361,12 @@ public final class Changes extends Tables {
     if (!accepted) {
       undo.add(new Undo(key, null));
     }
-    txn.put(key, Encoding.encode(row));
+    writer.put(key, Encoding.encode(row));
   }
 
   public void delete(byte[] key) {
     remember(key);
-    txn.delete(key);
+    writer.delete(key);
   }
 
   private void remember(byte[] key) {

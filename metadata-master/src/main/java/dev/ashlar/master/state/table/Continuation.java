@@ -119,4 +119,12 @@ public sealed interface Continuation {
   /** Deletes the rows that have a prefix. */
   @Tag(6)
   record DeleteRows(byte[] prefix) implements Continuation {}
+
+  /** Drops the history of a deleted snapshot, and queues the files whose data it kept. */
+  @Tag(7)
+  record SweepSnapshot(long id) implements Continuation {}
+
+  /** Releases the chunks of an ended backup pin. */
+  @Tag(8)
+  record SweepPin(long id) implements Continuation {}
 }

@@ -21,7 +21,8 @@ public final class ExtentRows {
    *
    * @param row null until migrated: the row is then in CHUNKS at (inode, index)
    * @param inode once migrated, the file whose level-1 readers may delay the chunk's deletion
-   * @param references current and retired extents; at 0 the chunk is deleted
+   * @param references current and retired extents; at 0 the chunk is deleted, unless {@link
+   *     BackupPins} keep it
    * @param referencedBytes their total length, which counts shared bytes repeatedly
    * @param pack the pack number if the chunk holds small files, else 0
    * @param cloned whether any of its bytes were ever cloned
@@ -247,4 +248,13 @@ public final class ExtentRows {
 
   /** The policy that a file had when its lease was granted. */
   public record WriterPolicy(String policy) {}
+
+  /** The value of REWRITTEN_FILES, which grows with each change of the extent map. */
+  public record Stamp(long value) {
+    /** Returns 0 if the file is not queued. */
+    public static long of(Tables t, long inode) {
+      Stamp stamp = t.get(Stamp.class, Keys.Table.REWRITTEN_FILES.key(inode));
+      return stamp == null ? 0 : stamp.value;
+    }
+  }
 }

@@ -128,6 +128,44 @@ public final class Keys {
     REVOKED(118),
     /** (end of the range) of the ranges of inode numbers that belong to a client. */
     DELEGATIONS(119),
+    /** (~id) of directory snapshots, so that the newest comes first. */
+    SNAPSHOTS(120),
+    /** (directory, name), to the id of its snapshot. */
+    SNAPSHOT_NAMES(121),
+    /** (slot), to the id of its snapshot. */
+    SNAPSHOT_SLOTS(122),
+    /** The number of snapshots, their space and the last slot. */
+    SNAPSHOT_HEAD(123),
+    /** (key of a row, 0, snapshot id), to its earlier value; see {@link RowHistory}. */
+    HISTORY(124),
+    /** (snapshot id, key of a row) of the same. */
+    HISTORY_INDEX(125),
+    /**
+     * (snapshot id, inode, 1 if deleted or else 0) of files whose data a snapshot keeps, to its
+     * bytes.
+     */
+    RETAINED_FILES(126),
+    /**
+     * (inode) of files whose retired extents have yet to be examined, to a stamp of their last
+     * change.
+     */
+    REWRITTEN_FILES(127),
+    /** (directory) of snapshots that wait for journals and delegations, to the end of the wait. */
+    SNAPSHOT_FENCES(128),
+    /** (directory, volume name or nothing) of snapshot schedules. */
+    SCHEDULES(129),
+    /** (directory), to the totals of everything below it. */
+    USAGE(130),
+    /** The first inode that USAGE does not count yet. */
+    USAGE_CURSOR(131),
+    /** (directory), to its limits. */
+    QUOTAS(132),
+    /** (~id) of the pins of metadata backups. */
+    BACKUP_PINS(133),
+    /** (pin id, chunk, group) of chunks that only pins keep. */
+    PINNED_CHUNKS(134),
+    /** (~id) of the metadata backups on the cluster's own disks. */
+    DISK_BACKUPS(135),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 
@@ -135,6 +173,11 @@ public final class Keys {
 
     Table(int number) {
       this.number = (byte) number;
+    }
+
+    /** Whether a key belongs to this table. */
+    public boolean has(byte[] key) {
+      return key.length >= FIELDS && key[FIELDS - 1] == number;
     }
 
     public byte[] key() {
@@ -184,6 +227,16 @@ public final class Keys {
   /** The n-th 8-byte field of a key. */
   public static long number(byte[] key, int n) {
     return ByteBuffer.wrap(key).getLong(FIELDS + 8 * n);
+  }
+
+  /** A copy of a key with another first field. */
+  static byte[] withFirst(byte[] key, long field) {
+    return ByteBuffer.wrap(key.clone()).putLong(FIELDS, field).array();
+  }
+
+  /** Whether a key has at least one 8-byte field. */
+  static boolean hasField(byte[] key) {
+    return key.length >= FIELDS + 8;
   }
 
   /** The name that follows {@code fields} 8-byte fields. */

@@ -32,9 +32,38 @@ import org.jspecify.annotations.Nullable;
 public class Tables {
 
   private final ReadTxn txn;
+  private final SnapshotView view;
 
+  /** Shows the snapshots too; see {@link SnapshotView}. */
   public Tables(ReadTxn txn) {
-    this.txn = txn;
+    this(txn, true);
+  }
+
+  Tables(ReadTxn txn, boolean withSnapshots) {
+    view = new SnapshotView(txn);
+    this.txn = withSnapshots ? view : txn;
+  }
+
+  /** Shows only the rows of the transaction. */
+  static Tables plain(ReadTxn txn) {
+    return new Tables(txn, false);
+  }
+
+  /**
+   * The tree below a directory.
+   *
+   * @param snapshot null for the live tree
+   * @param top the directory's own inode number
+   */
+  public final Subtree subtree(@Nullable SnapshotRow snapshot, long top) {
+    return view.subtree(snapshot, top);
+  }
+
+  /** Up to {@code limit} inodes with rows in the {@link RowHistory}, from one on. */
+  public final List<Long> changedInodes(long from, int limit) {
+    return view.saved(Table.INODES.key(from), Keys.after(Table.INODES.key()), limit).stream()
+        .map(saved -> Keys.number(saved.key(), 0))
+        .toList();
   }
 
   public final <T extends Record> @Nullable T get(Class<T> type, byte[] key) {
@@ -310,5 +339,9 @@ public class Tables {
   /** Whether some of a file's content still has the format of level 1. */
   public final boolean hasUnmigratedContent(long inode) {
     return slice(inode) != null || !keys(Table.CHUNKS.key(inode), 1).isEmpty();
+  }
+
+  public final boolean hasRetiredExtents(long inode) {
+    return !keys(Table.RETIRED_EXTENTS.key(inode), 1).isEmpty();
   }
 }

@@ -1,0 +1,221 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.backup.BackupSource;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.BackupCommands;
+import dev.ashlar.master.state.BackupLogCommand;
+import dev.ashlar.master.state.table.BackupPins;
+import dev.ashlar.master.state.table.BackupPins.Pin;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Pins the data of metadata backups during one term, ends the pins, and reports on both. Only the
+ * duty thread may call {@link #run}; the rest is thread-safe.
+ */
+@NullMarked
+public final class BackupService {
+  private static final Logger LOG = LoggerFactory.getLogger(BackupService.class);
+
+  /** The pin of a backup that is abandoned ends after this time. */
+  private static final long UNFINISHED_NS = Duration.ofMinutes(10).toNanos();
+
+  /** How long writers wait for the space of a pin that was given up. */
+  private static final long RELEASE_WAIT_NS = Duration.ofSeconds(20).toNanos();
+
+  /** Lets the space of one pin come back before the next is given up. */
+  private static final long RELEASE_PAUSE_NS = Duration.ofSeconds(3).toNanos();
+
+  /** A backup is old after this many intervals. */
+  private static final int OLD_INTERVALS = 3;
+
+  private final Metadata metadata;
+  private final World world;
+  private final BooleanSupplier readOnly;
+  private final long startMs;
+  private volatile Duration interval = Duration.ZERO;
+  private volatile boolean spaceWanted;
+  private volatile long releasedNs;
+
+  /** When the newest backup was taken whose pin a full cluster has ended; 0 if there is none. */
+  private volatile long releasedBackupMs;
+
+  private volatile long releasedAtMs;
+
+  BackupService(Metadata metadata, BooleanSupplier readOnly) {
+    this.metadata = metadata;
+    this.readOnly = readOnly;
+    world = metadata.world();
+    startMs = world.wallMs();
+    releasedNs = world.nanoTime() - RELEASE_WAIT_NS;
+  }
+
+  /** Reads a page. A cluster that is read-only or not fully upgraded is backed up without a pin. */
+  public RecoveryReply.BackupPage read(RecoveryRequest.ReadBackup request, BackupSource source)
+      throws AshlarException {
+    long backup = request.backup();
+    if (request.page() == 0 && canPin()) {
+      metadata.proposeAndWait(new BackupLogCommand.BeginPin(backup, UNFINISHED_NS));
+    }
+    RecoveryReply.BackupPage page = source.read(request);
+    Pin pin = pins().stream().filter(p -> p.backup() == backup).findFirst().orElse(null);
+    if (pin != null && canPin()) {
+      if (page.last()) {
+        metadata.proposeAndWait(
+            new BackupLogCommand.RenewPin(backup, RecoveryRequest.PinBackup.DEFAULT.toNanos()));
+      } else if (request.page() == 0 || pin.expiresNs() - world.wallNs() < UNFINISHED_NS / 2) {
+        metadata.proposeAndWait(new BackupLogCommand.RenewPin(backup, UNFINISHED_NS));
+      }
+    }
+    return page;
+  }
+
+  private boolean canPin() {
+    return !readOnly.getAsBoolean()
+        && metadata.level() >= FeatureLevel.STEPWISE
+        && metadata.read(txn -> new Tables(txn).unmigratedChunks(1)) == 0;
+  }
+
+  private List<Pin> pins() {
+    return metadata.read(txn -> BackupPins.all(new Tables(txn)));
+  }
+
+  public Message pin(RecoveryRequest.PinBackup m) throws AshlarException {
+    return !canPin()
+        ? new MasterReply.Done()
+        : metadata.proposeAndWait(
+            m.pinMs() <= 0
+                ? new BackupLogCommand.EndPin(m.backup())
+                : new BackupLogCommand.RenewPin(
+                    m.backup(), TimeUnit.MILLISECONDS.toNanos(m.pinMs())));
+  }
+
+  public Message keep(RecoveryRequest.KeepBackup m) throws AshlarException {
+    if (readOnly.getAsBoolean()) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION, "The cluster is read-only: see 'ashlar metadata status'");
+    }
+    return metadata.proposeAndWait(new BackupLogCommand.Keep(m));
+  }
+
+  public RecoveryReply.Protection protection() {
+    return metadata.read(txn -> {
+      Tables t = new Tables(txn);
+      SnapshotRow.Head snapshots = SnapshotRow.head(t);
+      return new RecoveryReply.Protection(
+          BackupCommands.stored(t),
+          BackupPins.all(t).stream()
+              .map(pin ->
+                  new RecoveryReply.BackupPin(
+                      pin.backup(),
+                      pin.createdNs() / 1_000_000,
+                      pin.expiresNs() / 1_000_000,
+                      pin.bytes()))
+              .toList(),
+          snapshots.count(),
+          snapshots.heldBytes());
+    });
+  }
+
+  /** Tells the health check how often the cluster backs itself up. */
+  public void expectEvery(Duration every) {
+    interval = every;
+  }
+
+  /**
+   * Notes that a write found no space. Returns whether it should wait, because pins will give way.
+   */
+  boolean canFreeSpace() {
+    boolean pinned = holdSpace(pins());
+    if (pinned) {
+      spaceWanted = true;
+    }
+    return pinned || world.nanoTime() - releasedNs < RELEASE_WAIT_NS;
+  }
+
+  private static boolean holdSpace(List<Pin> pins) {
+    return pins.stream().anyMatch(pin -> pin.bytes() > 0);
+  }
+
+  void run(BooleanSupplier shortOfSpace) {
+    List<Pin> pins = pins();
+    for (Pin pin : pins) {
+      if (pin.expiresNs() <= world.wallNs()) {
+        var _ = metadata.propose(new BackupLogCommand.EndPin(pin.backup()));
+      }
+    }
+    if (!holdSpace(pins)) {
+      spaceWanted = false;
+    } else if (world.nanoTime() - releasedNs >= RELEASE_PAUSE_NS
+        && (spaceWanted || shortOfSpace.getAsBoolean())) {
+      spaceWanted = false;
+      releasedNs = world.nanoTime();
+      // Older pins without space of their own would only inherit the chunks.
+      for (Pin pin : pins.reversed()) {
+        giveUp(pin);
+        if (pin.bytes() > 0) {
+          break;
+        }
+      }
+    }
+  }
+
+  private void giveUp(Pin pin) {
+    releasedBackupMs = pin.createdNs() / 1_000_000;
+    releasedAtMs = world.wallMs();
+    LOG.warn("{}", releaseMessage());
+    var _ = metadata.propose(new BackupLogCommand.EndPin(pin.backup()));
+  }
+
+  private String releaseMessage() {
+    return "The cluster is full, so the metadata backup of "
+        + Instant.ofEpochSecond(releasedBackupMs / 1000)
+        + " no longer keeps the data that was deleted or overwritten since";
+  }
+
+  List<HealthReason> healthReasons() {
+    List<HealthReason> reasons = new ArrayList<>();
+    RecoveryReply.Protection protection = protection();
+    if (releasedBackupMs != 0
+        && protection.pins().stream().noneMatch(pin -> pin.createdMs() > releasedAtMs)) {
+      reasons.add(
+          HealthReason.warn(
+              "BACKUP_PIN_RELEASED",
+              releaseMessage(),
+              "Add disks or delete files, then run 'ashlar metadata backup'"));
+    }
+    long lastMs =
+        protection.backups().isEmpty() ? startMs : protection.backups().getFirst().info().timeMs();
+    if (interval.isPositive()
+        && (world.wallMs() - lastMs) / OLD_INTERVALS > interval.toMillis()
+        && metadata.level() >= FeatureLevel.STEPWISE) {
+      reasons.add(
+          HealthReason.warn(
+              "BACKUP_OLD",
+              protection.backups().isEmpty()
+                  ? "The disks have no backup of the metadata"
+                  : "The last backup of the metadata on the disks is from "
+                      + Instant.ofEpochSecond(lastMs / 1000),
+              "Run 'ashlar metadata backup', which also shows why it fails"));
+    }
+    return reasons;
+  }
+}

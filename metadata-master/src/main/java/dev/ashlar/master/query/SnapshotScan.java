@@ -1,0 +1,125 @@
+package dev.ashlar.master.query;
+
+import dev.ashlar.master.state.QueryLimits;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.ExtentReply.Chunk;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentReply.FileContent;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last part of a {@link ScanContent}: the extents that only snapshots have, each under the
+ * newest one. It passes over the changed inodes twice, for the last extents of deleted files and
+ * for retired extents. The slot of the cursor's inode is the number of the pass, and its offset is
+ * the end of an extent.
+ */
+@NullMarked
+final class SnapshotScan {
+  private static final int DELETED_PASS = 1;
+  private static final int RETIRED_PASS = 2;
+
+  private final Tables t;
+  private final Retention retention;
+  private final Function<ExtentRow, Chunk> describe;
+  private final List<FileContent> files = new ArrayList<>();
+  private int blocksLeft = QueryLimits.SCAN_BLOCKS;
+  private int rowsLeft = ExtentRequest.MAX_LIMIT;
+
+  SnapshotScan(Tables t, Function<ExtentRow, Chunk> describe) {
+    this.t = t;
+    this.describe = describe;
+    retention = new Retention(t);
+  }
+
+  /** The request for the first page; null if there are no snapshots. */
+  static @Nullable ScanContent start(Tables t, int limit) {
+    return SnapshotRow.head(t).count() == 0
+        ? null
+        : new ScanContent(SnapshotIds.of(DELETED_PASS, 0), 0, limit);
+  }
+
+  ContentPage page(ScanContent m) {
+    int pass = SnapshotIds.slot(m.inode());
+    long first = SnapshotIds.inode(m.inode());
+    List<Long> inodes = t.changedInodes(first, m.limit());
+    for (long inode : inodes) {
+      long stop =
+          pass == DELETED_PASS && t.inode(inode) != null
+              ? 0
+              : add(
+                  pass == DELETED_PASS ? Table.EXTENTS : Table.RETIRED_EXTENTS,
+                  inode,
+                  inode == first ? m.offset() : 0);
+      if (stop != 0) {
+        return new ContentPage(
+            files, new ScanContent(SnapshotIds.of(pass, inode), stop, m.limit()));
+      }
+    }
+    long next =
+        inodes.size() == m.limit()
+            ? SnapshotIds.of(pass, inodes.getLast() + 1)
+            : pass == DELETED_PASS ? SnapshotIds.of(RETIRED_PASS, 0) : 0;
+    return new ContentPage(files, next == 0 ? null : new ScanContent(next, 0, m.limit()));
+  }
+
+  /**
+   * Returns the end of the first extent that did not fit, or 0. Extents with one end stay together.
+   */
+  private long add(Table table, long inode, long fromEnd) {
+    List<ExtentRow> rows =
+        t
+            .page(
+                ExtentRow.class,
+                table.key(inode),
+                table.key(inode, fromEnd),
+                ExtentRequest.MAX_LIMIT)
+            .stream()
+            .map(Tables.Found::row)
+            .toList();
+    List<Retention.Holder> holders = rows.isEmpty() ? List.of() : retention.holders(inode);
+    Map<Long, Map<Long, Chunk>> byFile = new LinkedHashMap<>();
+    long stop = rows.size() < ExtentRequest.MAX_LIMIT ? 0 : rows.getLast().end();
+    long previousEnd = 0;
+    for (ExtentRow extent : rows) {
+      if (extent.end() != previousEnd && (blocksLeft <= 0 || rowsLeft <= 0)) {
+        stop = extent.end();
+        break;
+      }
+      previousEnd = extent.end();
+      rowsLeft--;
+      Retention.newestWith(holders, extent)
+          .ifPresent(holder ->
+              byFile
+                  .computeIfAbsent(holder.id(inode), _ -> new LinkedHashMap<>())
+                  .computeIfAbsent(extent.chunk(), _ -> counted(extent)));
+    }
+    byFile.forEach((id, chunks) ->
+        files.add(
+            new FileContent(
+                Inodes.existing(t, id).attr(),
+                Inodes.path(t, id),
+                true,
+                List.copyOf(chunks.values()))));
+    return stop;
+  }
+
+  private Chunk counted(ExtentRow extent) {
+    Chunk chunk = describe.apply(extent);
+    blocksLeft -= chunk.place().blocks().size();
+    return chunk;
+  }
+}

@@ -1,0 +1,203 @@
+package dev.ashlar.master.query;
+
+import dev.ashlar.master.state.access.Permissions;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Subtree;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Answers {@link TreeRequest}s over one read transaction. Errors are {@link Refusal}s. */
+@NullMarked
+public final class TreeQueries {
+  /** A page ends once its paths are this long. */
+  static final int PAGE_CHARACTERS = 128 << 10;
+
+  private final Tables t;
+  private final @Nullable Permissions permissions;
+
+  /**
+   * @param restricted the sender, if it has a uid, path or volume
+   */
+  public TreeQueries(ReadTxn txn, @Nullable Caller restricted) {
+    t = new Tables(txn);
+    permissions = restricted == null ? null : new Permissions(t, restricted);
+  }
+
+  public MasterReply answer(TreeRequest request) {
+    return switch (request) {
+      case TreeRequest.ListSnapshots m -> snapshots(m);
+      case TreeRequest.ListSchedules _ -> schedules();
+      case TreeRequest.Compare m -> {
+        requireWholeTree(m.from());
+        requireWholeTree(m.to());
+        yield new TreeComparison(t, m).page();
+      }
+      case TreeRequest.LocateFiles m -> locate(m);
+      case TreeRequest.GetFrozenAttr m -> new MasterReply.AttrReply(frozenAttr(visible(m.inode())));
+      case TreeRequest.GetTreeUsage m -> usage(m.directory());
+      case TreeRequest.ListQuotas m -> quotas(m.after());
+    };
+  }
+
+  private InodeRow visible(long inode) {
+    return permissions == null ? Inodes.existing(t, inode) : permissions.visible(inode);
+  }
+
+  private boolean mayRead(long directory) {
+    return permissions == null || permissions.mayRead(directory);
+  }
+
+  private void requireWholeTree(long directory) {
+    if (permissions != null) {
+      permissions.requireWholeTree(directory);
+    }
+  }
+
+  /** The tree below a directory, which may be in a snapshot. */
+  static Subtree subtree(Tables t, long directory) {
+    Inodes.directory(t, directory);
+    if (SnapshotIds.slot(directory) == SnapshotIds.LIST_SLOT) {
+      throw new Refusal(
+          ErrorCode.INVALID, Inodes.path(t, directory) + ": name one of these snapshots");
+    }
+    return t.subtree(
+        SnapshotRow.bySlot(t, SnapshotIds.slot(directory)), SnapshotIds.inode(directory));
+  }
+
+  private TreeReply.SnapshotPage snapshots(TreeRequest.ListSnapshots m) {
+    long before = m.before() <= 0 ? Long.MAX_VALUE : m.before();
+    if (m.directory() != 0) {
+      var _ = visible(m.directory());
+    }
+    List<SnapshotRow> rows =
+        m.directory() == 0
+            ? SnapshotRow.before(t, before, TreeRequest.PAGE)
+            : SnapshotRow.idsOf(t, m.directory()).stream()
+                .filter(id -> id < before)
+                .map(id -> Objects.requireNonNull(SnapshotRow.byId(t, id)))
+                .toList();
+    List<TreeReply.Snapshot> shown = new ArrayList<>();
+    long characters = 0;
+    for (SnapshotRow row : rows) {
+      if (mayRead(row.directory())) {
+        shown.add(SnapshotCommands.describe(t, row));
+        characters += shown.getLast().path().length();
+      }
+      if (characters > PAGE_CHARACTERS) {
+        return new TreeReply.SnapshotPage(shown, row.id());
+      }
+    }
+    return new TreeReply.SnapshotPage(
+        shown, rows.size() < TreeRequest.PAGE ? 0 : rows.getLast().id());
+  }
+
+  private TreeReply.Schedules schedules() {
+    List<TreeReply.Schedule> shown = new ArrayList<>();
+    for (Found<SnapshotCommands.ScheduleRow> found :
+        t.all(SnapshotCommands.ScheduleRow.class, Table.SCHEDULES.key())) {
+      long directory = Keys.number(found.key(), 0);
+      if (t.inode(directory) != null && mayRead(directory)) {
+        shown.add(
+            new TreeReply.Schedule(
+                directory,
+                Inodes.path(t, directory),
+                Keys.name(found.key(), 1),
+                found.row().everyMs(),
+                found.row().keep()));
+      }
+    }
+    return new TreeReply.Schedules(shown);
+  }
+
+  private TreeReply.Locations locate(TreeRequest.LocateFiles m) {
+    requireWholeTree(m.directory());
+    Subtree tree = subtree(t, m.directory());
+    List<TreeReply.Located> found = new ArrayList<>();
+    int examined = 0;
+    for (long characters = 0;
+        examined < Math.min(m.inodes().length, TreeRequest.PAGE) && characters <= PAGE_CHARACTERS;
+        examined++) {
+      long inode = SnapshotIds.inode(m.inodes()[examined]);
+      String path = tree.path(inode);
+      if (path != null) {
+        found.add(new TreeReply.Located(path, tree.attr(inode)));
+        characters += path.length();
+      }
+    }
+    return new TreeReply.Locations(found, examined);
+  }
+
+  private Attr frozenAttr(InodeRow file) {
+    long newest = 0;
+    for (InodeRow at = t.inode(file.parent()); at != null; at = t.inode(at.parent())) {
+      newest =
+          Math.max(newest, SnapshotRow.idsOf(t, at.attr().inode()).stream().findFirst().orElse(0L));
+    }
+    SnapshotRow snapshot = SnapshotRow.byId(t, newest);
+    if (snapshot == null) {
+      throw new Refusal(ErrorCode.NOT_FOUND, "inode " + file.attr().inode() + " is in no snapshot");
+    }
+    return Inodes.existing(
+            t, SnapshotIds.of(snapshot.slot(), SnapshotIds.inode(file.attr().inode())))
+        .attr();
+  }
+
+  /** The totals include what a user cannot read, so only those who can read all get them. */
+  private TreeReply.TreeUsage usage(long inode) {
+    InodeRow row = visible(inode);
+    long directory = row.attr().isDirectory() ? inode : row.parent();
+    boolean known =
+        directory == inode
+            && UsageLedger.cursor(t) == UsageLedger.COUNTED
+            && !SnapshotIds.isFrozen(directory)
+            && (permissions == null || permissions.mayReadWholeTree(directory));
+    return new TreeReply.TreeUsage(
+        known ? UsageLedger.of(t, directory).totals() : null,
+        Quotas.above(t, directory).entrySet().stream()
+            .map(quota -> describe(quota.getKey(), quota.getValue()))
+            .toList());
+  }
+
+  private TreeReply.QuotaPage quotas(long after) {
+    int limit = TreeRequest.PAGE / 10;
+    List<Found<Quotas.Row>> rows =
+        t.page(
+            Quotas.Row.class, Table.QUOTAS.key(), Table.QUOTAS.key(Math.max(0, after) + 1), limit);
+    return new TreeReply.QuotaPage(
+        rows.stream()
+            .filter(found -> mayRead(Keys.number(found.key(), 0)))
+            .map(found -> describe(Keys.number(found.key(), 0), found.row()))
+            .toList(),
+        rows.size() < limit ? 0 : Keys.number(rows.getLast().key(), 0));
+  }
+
+  private TreeReply.Quota describe(long directory, Quotas.Row quota) {
+    return new TreeReply.Quota(
+        directory,
+        Inodes.path(t, directory),
+        quota.maxBytes(),
+        quota.maxFiles(),
+        UsageLedger.of(t, directory).totals());
+  }
+}

@@ -1,0 +1,132 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.state.content.FileContents;
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.table.BackupPins;
+import dev.ashlar.master.state.table.BackupPins.Pin;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.RecoveryReply.DiskBackup;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Applies the commands on {@link BackupPins}, and on the backups that the cluster keeps on its
+ * disks.
+ */
+@NullMarked
+public final class BackupCommands {
+  private static final int GENERATIONS = 2;
+
+  /** A command that deletes a chunk reads all pins. */
+  private static final int MAX_PINS = 256;
+
+  private final Changes c;
+
+  BackupCommands(Changes c) {
+    this.c = c;
+  }
+
+  /** Newest first. */
+  public static List<DiskBackup> stored(Tables t) {
+    return t.all(DiskBackup.class, Table.DISK_BACKUPS.key()).stream().map(Found::row).toList();
+  }
+
+  void apply(BackupLogCommand command) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Pinning the data of a backup");
+    switch (command) {
+      case BackupLogCommand.BeginPin m -> begin(m);
+      case BackupLogCommand.RenewPin m ->
+          find(m.backup())
+              .ifPresent(pin ->
+                  c.put(
+                      pin.key(),
+                      pin.with(
+                          expiry(m.forNs()), Math.min(pin.nextChunk(), c.cluster().nextChunk()))));
+      case BackupLogCommand.EndPin m -> find(m.backup()).ifPresent(this::end);
+      case BackupLogCommand.Keep m -> keep(m.request());
+    }
+  }
+
+  private long expiry(long forNs) {
+    return c.nowNs() + Math.min(forNs, Long.MAX_VALUE - c.nowNs());
+  }
+
+  private Optional<Pin> find(long backup) {
+    return BackupPins.all(c).stream().filter(pin -> pin.backup() == backup).findFirst();
+  }
+
+  private void begin(BackupLogCommand.BeginPin m) {
+    if (find(m.backup()).isPresent()) {
+      return;
+    }
+    if (BackupPins.all(c).size() >= MAX_PINS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          MAX_PINS
+              + " backups are pinning their data already: back up less often, or with a shorter --pin");
+    }
+    Pin pin = new Pin(c.nextEpoch(), m.backup(), c.nowNs(), expiry(m.forNs()), Long.MAX_VALUE, 0);
+    c.put(pin.key(), pin);
+  }
+
+  private void end(Pin pin) {
+    c.delete(pin.key());
+    c.cleanUpLater(new Continuation.SweepPin(pin.id()));
+  }
+
+  void sweep(Continuation.SweepPin m) {
+    if (!BackupPins.sweep(c, m.id())) {
+      c.cleanUpLater(m);
+    }
+  }
+
+  /**
+   * The pinned map of a deleted file is neither purged nor relocated, so the manifest stays true.
+   */
+  private void keep(RecoveryRequest.KeepBackup m) {
+    if (stored(c).stream().anyMatch(backup -> backup.inode() == m.inode())) {
+      return;
+    }
+    InodeRow file = Inodes.file(c, m.inode());
+    if (file.attr().links() > 0
+        || file.attr().size() == 0
+        || Holds.isHeld(c, m.inode())
+        || c.isBeingEdited(m.inode())) {
+      throw new Refusal(ErrorCode.INVALID, "A backup must be a complete, staged file");
+    }
+    c.put(Table.PINNED_MAPS.key(m.inode(), 0), new byte[0]);
+    c.put(
+        Table.DISK_BACKUPS.key(~c.nextEpoch()),
+        new DiskBackup(m.backup(), m.info(), m.inode(), file.attr().version(), file.attr().size()));
+    new FileContents(c, new LeaseTable(c)).deleteInode(file);
+    dropStored(GENERATIONS);
+  }
+
+  private void dropStored(int kept) {
+    c.all(DiskBackup.class, Table.DISK_BACKUPS.key()).stream()
+        .skip(kept)
+        .forEach(old -> {
+          c.delete(old.key());
+          c.delete(Table.PINNED_MAPS.key(old.row().inode(), 0));
+          find(old.row().backup()).ifPresent(this::end);
+        });
+  }
+
+  /** For restored metadata: the data of its backups and pins may be gone by now. */
+  void dropAll() {
+    dropStored(0);
+    BackupPins.all(c).forEach(this::end);
+  }
+}

@@ -1,0 +1,29 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.Tag;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The leader's commands on metadata backups, which are named by the random id that their reader
+ * chose.
+ */
+@NullMarked
+public sealed interface BackupLogCommand extends LogCommand.Backup {
+  /** Pins all chunks, including future ones, before the backup's view of the store is opened. */
+  @Tag(3110)
+  record BeginPin(long backup, long forNs) implements BackupLogCommand {}
+
+  /**
+   * Sets the remaining time of a pin, and limits it to the chunks that exist. Ignored if it has
+   * ended.
+   */
+  @Tag(3111)
+  record RenewPin(long backup, long forNs) implements BackupLogCommand {}
+
+  @Tag(3112)
+  record EndPin(long backup) implements BackupLogCommand {}
+
+  @Tag(3113)
+  record Keep(RecoveryRequest.KeepBackup request) implements BackupLogCommand {}
+}

@@ -1,0 +1,96 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The chunks that metadata backups refer to. A pinned chunk that loses its last extent stays
+ * committed, and so is healed like any other. It is listed under the newest pin that needs it.
+ */
+@NullMarked
+public final class BackupPins {
+  /**
+   * The pin of one backup. Fields may only be appended.
+   *
+   * @param id grows with each pin
+   * @param nextChunk the backup refers to no chunk with this id or a higher one
+   * @param bytes the size of the chunks that are listed under this pin
+   */
+  public record Pin(
+      long id, long backup, long createdNs, long expiresNs, long nextChunk, long bytes) {
+    public byte[] key() {
+      return Table.BACKUP_PINS.key(~id);
+    }
+
+    public Pin with(long newExpiresNs, long newNextChunk) {
+      return new Pin(id, backup, createdNs, newExpiresNs, newNextChunk, bytes);
+    }
+  }
+
+  private final Changes c;
+  private final List<Pin> pins;
+
+  BackupPins(Changes c) {
+    this.c = c;
+    pins = new ArrayList<>(all(c));
+  }
+
+  /** Newest first. */
+  public static List<Pin> all(Tables t) {
+    return t.all(Pin.class, Table.BACKUP_PINS.key()).stream().map(Tables.Found::row).toList();
+  }
+
+  /** Whether a backup may refer to the present version of a chunk. */
+  public static boolean isPinned(Tables t, long chunk) {
+    return all(t).stream().anyMatch(pin -> chunk < pin.nextChunk);
+  }
+
+  /**
+   * Lists a chunk under the newest pin that needs it. Returns false if there is none.
+   *
+   * @param before only pins with a lower id existed when the chunk lost its last extent
+   */
+  boolean keep(ChunkRow chunk, long before) {
+    for (int i = 0; i < pins.size(); i++) {
+      Pin pin = pins.get(i);
+      if (pin.id < before && chunk.chunk() < pin.nextChunk) {
+        Pin larger =
+            new Pin(
+                pin.id,
+                pin.backup,
+                pin.createdNs,
+                pin.expiresNs,
+                pin.nextChunk,
+                pin.bytes + chunk.storedLength());
+        pins.set(i, larger);
+        c.put(pin.key(), larger);
+        c.put(Table.PINNED_CHUNKS.key(pin.id, chunk.chunk(), chunk.group()), new byte[0]);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Passes the chunks of an ended pin to older pins, or deletes them. Returns whether the budget
+   * sufficed.
+   */
+  public static boolean sweep(Changes c, long ended) {
+    BackupPins others = new BackupPins(c);
+    return c.forEachKey(
+        Table.PINNED_CHUNKS.key(ended),
+        key -> {
+          c.delete(key);
+          ChunkEntry entry =
+              Objects.requireNonNull(c.chunkEntry(Keys.number(key, 2), Keys.number(key, 1)));
+          if (!others.keep(Objects.requireNonNull(entry.row()), ended)) {
+            c.deleteChunk(entry);
+          }
+        });
+  }
+}

@@ -1,0 +1,93 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.message.Attr;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes the rows of one command, and saves the values that snapshots may need in the {@link
+ * RowHistory}.
+ *
+ * <p>An inode that is in a snapshot has, among itself and its present ancestors, a directory with
+ * snapshots or an inode with saved values: the path to the snapshot's root is either unchanged, or
+ * its first changed inode was saved. The rows of all other inodes are written without a copy.
+ */
+@NullMarked
+final class CopyOnWrite {
+  /** Bounds the work. Deeper inodes are saved without a reason. */
+  private static final int MAX_LEVELS = 64;
+
+  private final WriteTxn txn;
+  private final Tables stored;
+  private final Map<Long, Boolean> covered = new HashMap<>();
+  private boolean loaded;
+  private @Nullable SnapshotRow newest;
+
+  CopyOnWrite(WriteTxn txn, Tables stored) {
+    this.txn = txn;
+    this.stored = stored;
+  }
+
+  void put(byte[] key, byte[] value) {
+    save(key, value);
+    txn.put(key, value);
+  }
+
+  void delete(byte[] key) {
+    save(key, null);
+    txn.delete(key);
+  }
+
+  private void save(byte[] key, byte @Nullable [] value) {
+    if (Table.SNAPSHOTS.has(key)) {
+      loaded = false;
+      covered.clear();
+    }
+    SnapshotRow snapshot = RowHistory.isKept(key) ? newest() : null;
+    if (snapshot == null || Keys.number(key, 0) >= snapshot.nextInode()) {
+      return;
+    }
+    byte[] old = txn.get(key);
+    if (!Arrays.equals(old, value)
+        && RowHistory.seenBy(stored, key, snapshot.id()) == null
+        && isCovered(Keys.number(key, 0), 0)) {
+      RowHistory.save(txn::put, key, snapshot.id(), old);
+    }
+  }
+
+  private @Nullable SnapshotRow newest() {
+    if (!loaded) {
+      newest = SnapshotRow.newestBefore(stored, Long.MAX_VALUE);
+      loaded = true;
+    }
+    return newest;
+  }
+
+  /** Whether an inode may be in a snapshot. */
+  private boolean isCovered(long inode, int level) {
+    Boolean known = covered.get(inode);
+    if (known == null) {
+      known =
+          level == MAX_LEVELS
+              || RowHistory.seenBy(stored, Table.INODES.key(inode), 0) != null
+              || isCoveredByName(stored.inode(inode), level);
+      covered.put(inode, known);
+    }
+    return known;
+  }
+
+  private boolean isCoveredByName(@Nullable InodeRow row, int level) {
+    if (row == null) {
+      return false;
+    }
+    Attr attr = row.attr();
+    return (attr.isDirectory() ? SnapshotRow.anyOf(stored, attr.inode()) : attr.links() > 1)
+        || (row.parent() != 0 && isCovered(row.parent(), level + 1));
+  }
+}

@@ -1,0 +1,89 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.store.Applied;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.store.ReadTxn.Visitor;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The tables of the {@link RowHistory} as a snapshot sees them. Only the rows of inodes in its
+ * {@link Subtree} are reliable.
+ */
+@NullMarked
+final class FrozenTxn implements ReadTxn {
+  private static final int FIRST_PAGE = 4;
+  private static final int MAX_PAGE = 1_024;
+
+  private final ReadTxn live;
+  private final Tables tables;
+  private final long snapshot;
+
+  FrozenTxn(ReadTxn live, long snapshot) {
+    this.live = live;
+    this.snapshot = snapshot;
+    tables = Tables.plain(live);
+  }
+
+  @Override
+  public byte @Nullable [] get(byte[] key) {
+    RowHistory.Saved saved =
+        RowHistory.isKept(key) ? RowHistory.seenBy(tables, key, snapshot) : null;
+    return saved == null ? live.get(key) : saved.value();
+  }
+
+  /** Merges pages of live and of saved rows, up to the end of the shorter one. */
+  @Override
+  public void scan(byte[] from, byte @Nullable [] toExclusive, Visitor visitor) {
+    byte[] end = Objects.requireNonNull(toExclusive);
+    byte[] next = from;
+    for (int size = FIRST_PAGE;
+        Arrays.compareUnsigned(next, end) < 0;
+        size = Math.min(MAX_PAGE, 4 * size)) {
+      int limit = size;
+      NavigableMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
+      live.scan(
+          next,
+          end,
+          (key, value) -> {
+            rows.put(key, value);
+            return rows.size() < limit;
+          });
+      byte[] complete = rows.size() < limit ? end : Keys.next(rows.lastKey());
+      List<RowHistory.Saved> saved =
+          RowHistory.seenBy(
+              live, next, rows.size() < limit ? end : after(rows.lastKey()), snapshot, limit);
+      for (RowHistory.Saved row : saved) {
+        rows.compute(row.key(), (_, _) -> row.value());
+      }
+      next = saved.size() < limit ? complete : Keys.next(saved.getLast().key());
+      for (Map.Entry<byte[], byte[]> row : rows.headMap(next).entrySet()) {
+        if (!visitor.visit(row.getKey(), row.getValue())) {
+          return;
+        }
+      }
+    }
+  }
+
+  /**
+   * Above the saved values of a key, which continue it with a zero byte, and not above any other
+   * key.
+   */
+  private static byte[] after(byte[] key) {
+    return Keys.after(Keys.next(key));
+  }
+
+  @Override
+  public Applied applied() {
+    return live.applied();
+  }
+
+  @Override
+  public void close() {}
+}

@@ -1,0 +1,266 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.ExtentRows;
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.RowHistory;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Creates and deletes directory snapshots and their schedules. */
+@NullMarked
+public final class SnapshotCommands {
+  /** Each version of a file makes reading its older ones slower. */
+  static final int MAX_PER_DIRECTORY = 1_024;
+
+  /** Half of the slots, so that a free one is near and is not reused soon. */
+  private static final int MAX_SNAPSHOTS = 16_384;
+
+  private static final int MAX_SCHEDULES = 4_096;
+
+  /** The value of SCHEDULES. */
+  public record ScheduleRow(long everyMs, int keep) {}
+
+  /** The value of RETAINED_FILES. */
+  record RetainedRow(long bytes) {}
+
+  private final Changes c;
+
+  public SnapshotCommands(Changes c) {
+    this.c = c;
+  }
+
+  public Message apply(TreeCommand command) {
+    return switch (command) {
+      case TreeCommand.CreateSnapshot m -> create(m);
+      case TreeCommand.DeleteSnapshot m -> {
+        delete(named(m.directory(), m.name()));
+        yield new MasterReply.Done();
+      }
+      case TreeCommand.SetSchedule m -> schedule(m);
+      case TreeCommand.SetQuota m -> new Quotas(c).set(m);
+    };
+  }
+
+  /** Refuses until the rows from earlier feature levels are ready for snapshots and quotas. */
+  static void requireCounted(Tables t) {
+    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
+      throw new Refusal(
+          ErrorCode.RETRY, "The masters are still counting the files after an upgrade");
+    }
+  }
+
+  private SnapshotRow named(long directory, String name) {
+    SnapshotRow snapshot = SnapshotRow.byName(c, directory, name);
+    if (snapshot == null) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND,
+          Inodes.path(c, directory)
+              + " has no snapshot '"
+              + name
+              + "': see 'ashlar snapshot list'");
+    }
+    return snapshot;
+  }
+
+  private Message create(TreeCommand.CreateSnapshot m) {
+    check(m);
+    SnapshotRow replaced = m.replaces() == 0 ? null : SnapshotRow.byId(c, m.replaces());
+    if (m.replaces() != 0 && (replaced == null || replaced.directory() != m.directory())) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          Inodes.path(c, m.directory())
+              + ": another command has removed the snapshot that this one replaces");
+    }
+    List<Journals.JournalRow> journals = SnapshotFence.journalsBelow(c, m.directory());
+    if (!journals.isEmpty()) {
+      SnapshotFence.raise(c, m.directory()); // not a refusal, which would undo this
+      return new ErrorReply(
+          ErrorCode.RETRY,
+          "The snapshot waits for the journal of inode "
+              + journals.getFirst().inode()
+              + "; see 'ashlar journal list'");
+    }
+    SnapshotFence.lower(c, m.directory());
+    if (replaced != null) {
+      delete(replaced);
+    }
+    SnapshotRow.Head head = SnapshotRow.head(c);
+    int slot = head.lastSlot();
+    do {
+      slot = slot % SnapshotIds.MAX_SLOT + 1;
+    } while (c.bytes(Table.SNAPSHOT_SLOTS.key(slot)) != null);
+    SnapshotRow row =
+        new SnapshotRow(
+            c.nextEpoch(),
+            slot,
+            m.directory(),
+            m.name(),
+            m.guid(),
+            c.nowNs(),
+            c.cluster().nextInode(),
+            0);
+    c.put(row.key(), row);
+    c.put(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()), new SnapshotRow.Ref(row.id()));
+    c.put(Table.SNAPSHOT_SLOTS.key(slot), new SnapshotRow.Ref(row.id()));
+    c.put(
+        Table.SNAPSHOT_HEAD.key(), new SnapshotRow.Head(head.count() + 1, slot, head.heldBytes()));
+    return new TreeReply.SnapshotPage(List.of(describe(c, row)), 0);
+  }
+
+  private void check(TreeCommand.CreateSnapshot m) {
+    Inodes.directory(c, m.directory());
+    if (!SnapshotNames.isValid(m.name())) {
+      throw new Refusal(ErrorCode.INVALID, "The name of a snapshot " + SnapshotNames.RULE);
+    }
+    requireCounted(c);
+    if (SnapshotRow.byName(c, m.directory(), m.name()) != null) {
+      throw new Refusal(
+          ErrorCode.EXISTS,
+          Inodes.path(c, m.directory()) + "@" + m.name() + " already exists: choose another name");
+    }
+    if (m.replaces() == 0
+        && (SnapshotRow.head(c).count() >= MAX_SNAPSHOTS
+            || c.keys(Table.SNAPSHOT_NAMES.key(m.directory()), MAX_PER_DIRECTORY).size()
+                == MAX_PER_DIRECTORY)) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A directory can have "
+              + MAX_PER_DIRECTORY
+              + " snapshots, and a cluster "
+              + MAX_SNAPSHOTS
+              + ": remove some first");
+    }
+  }
+
+  public static TreeReply.Snapshot describe(Tables t, SnapshotRow row) {
+    return new TreeReply.Snapshot(
+        row.id(),
+        row.directory(),
+        Inodes.path(t, row.directory()),
+        row.name(),
+        row.root(),
+        row.guid(),
+        row.createdNs(),
+        row.heldBytes());
+  }
+
+  private void delete(SnapshotRow row) {
+    addHeldBytes(row, -row.heldBytes());
+    SnapshotRow.Head head = SnapshotRow.head(c);
+    c.put(
+        Table.SNAPSHOT_HEAD.key(),
+        new SnapshotRow.Head(head.count() - 1, head.lastSlot(), head.heldBytes()));
+    c.delete(row.key());
+    c.delete(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()));
+    c.delete(Table.SNAPSHOT_SLOTS.key(row.slot()));
+    c.cleanUpLater(new Continuation.SweepSnapshot(row.id()));
+  }
+
+  private void addHeldBytes(SnapshotRow row, long bytes) {
+    SnapshotRow.Head head = SnapshotRow.head(c);
+    c.put(row.key(), row.withHeldBytes(row.heldBytes() + bytes));
+    c.put(
+        Table.SNAPSHOT_HEAD.key(),
+        new SnapshotRow.Head(head.count(), head.lastSlot(), head.heldBytes() + bytes));
+  }
+
+  /** Storing an extent map again queues its file for the leader, which decides what must stay. */
+  public void sweep(Continuation.SweepSnapshot m) {
+    boolean done =
+        c.forEachKey(
+            Table.RETAINED_FILES.key(m.id()),
+            key -> {
+              c.delete(key);
+              FileMap map = c.fileMap(Keys.number(key, 1));
+              if (map != null) {
+                c.putFileMap(Keys.number(key, 1), map);
+              }
+            });
+    if (!done || !RowHistory.sweep(c, m.id())) {
+      c.cleanUpLater(m);
+    }
+  }
+
+  /**
+   * Records which snapshots keep a file's data, and stops examining the file until that changes.
+   */
+  public void retain(ContentLogCommand.Retained m) {
+    boolean settled = m.deleted() || ExtentRows.Stamp.of(c, m.inode()) == m.stamp();
+    for (int i = 0; i < m.snapshots().length; i++) {
+      SnapshotRow snapshot = SnapshotRow.byId(c, m.snapshots()[i]);
+      settled &= snapshot != null;
+      if (snapshot != null) {
+        addHeldBytes(
+            snapshot, m.bytes()[i] - retainedBytes(c, snapshot.id(), m.inode(), m.deleted()));
+        c.put(retainedKey(snapshot.id(), m.inode(), m.deleted()), new RetainedRow(m.bytes()[i]));
+      }
+    }
+    if (settled) {
+      c.delete((m.deleted() ? Table.DELETED_FILES : Table.REWRITTEN_FILES).key(m.inode()));
+    }
+  }
+
+  /**
+   * The bytes of a file's current extents if it is {@code deleted}, or else of its retired ones.
+   */
+  public static long retainedBytes(Tables t, long snapshot, long inode, boolean deleted) {
+    RetainedRow row = t.get(RetainedRow.class, retainedKey(snapshot, inode, deleted));
+    return row == null ? 0 : row.bytes;
+  }
+
+  private static byte[] retainedKey(long snapshot, long inode, boolean deleted) {
+    return Table.RETAINED_FILES.key(snapshot, inode, deleted ? 1 : 0);
+  }
+
+  private MasterReply schedule(TreeCommand.SetSchedule m) {
+    Inodes.directory(c, m.directory());
+    if (!m.volume().isEmpty()
+        && !(SnapshotNames.isValid(m.volume()) && Quotas.isVolumeDirectory(c, m.directory()))) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A schedule is for a directory, or for a volume in " + VolumeFiles.DIRECTORY);
+    }
+    byte[] key = Table.SCHEDULES.key(m.directory(), m.volume());
+    if (m.everyMs() == 0) {
+      c.delete(key);
+      return new MasterReply.Done();
+    }
+    if (m.everyMs() < TreeCommand.SetSchedule.MIN_EVERY_MS
+        || m.keep() < 1
+        || m.keep() > TreeCommand.SetSchedule.MAX_KEEP) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A schedule needs an interval of at least 1 s, and keeps 1 to "
+              + TreeCommand.SetSchedule.MAX_KEEP
+              + " snapshots");
+    }
+    if (c.bytes(key) == null
+        && c.keys(Table.SCHEDULES.key(), MAX_SCHEDULES).size() == MAX_SCHEDULES) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A cluster can have " + MAX_SCHEDULES + " schedules: remove one first");
+    }
+    c.put(key, new ScheduleRow(m.everyMs(), m.keep()));
+    return new MasterReply.Done();
+  }
+}

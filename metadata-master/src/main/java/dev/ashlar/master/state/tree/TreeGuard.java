@@ -1,0 +1,158 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply.Totals;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks a client's command against snapshots, quotas and the depth of the tree before it is
+ * applied. Commits are checked file by file instead, where they are applied.
+ */
+@NullMarked
+public final class TreeGuard {
+  private static final Totals ONE_INODE = new Totals(0, 0, 0, 1);
+
+  private final Changes c;
+  private final Quotas quotas;
+
+  public TreeGuard(Changes c) {
+    this.c = c;
+    quotas = new Quotas(c);
+  }
+
+  /**
+   * Refuses to change an inode in a snapshot. The command would not find it, which would be
+   * confusing.
+   */
+  public static void requireLive(long inode) {
+    if (SnapshotIds.isFrozen(inode)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReply.READ_ONLY_SNAPSHOT
+              + ": copy the files out of it, or use 'ashlar snapshot restore'");
+    }
+  }
+
+  /** Like {@link #requireLive(long)}, for the inodes that a command changes. */
+  public static void requireLive(Command command) {
+    switch (command) {
+      case Command.Mkdir m -> requireLive(m.parent());
+      case Command.Create m -> requireLive(m.parent());
+      case Command.Mknod m -> requireLive(m.parent());
+      case Command.Symlink m -> requireLive(m.parent());
+      case Command.HardLink m -> requireLive(Math.max(m.inode(), m.parent()));
+      case Command.Rename m -> requireLive(Math.max(m.parent(), m.newParent()));
+      case PosixCommand.Delegate m -> requireLive(m.directory());
+      case PosixCommand.CreateHeld m -> requireLive(m.file());
+      case PosixCommand.MakeSpecial m -> requireLive(m.node());
+      case PosixCommand.RenameWithWhiteout m -> requireLive(m.rename());
+      case Command.Unlink m -> requireLive(m.parent());
+      case Command.Rmdir m -> requireLive(m.parent());
+      case Command.Stage m -> requireLive(m.policyParent());
+      case PosixCommand.CreateUnnamed m -> requireLive(m.file().parent());
+      case Command.SetAttr m -> requireLive(m.inode());
+      case Command.SetXattr m -> requireLive(m.inode());
+      case Command.RemoveXattr m -> requireLive(m.inode());
+      case Command.Truncate m -> requireLive(m.inode());
+      case Command.AcquireLease m -> requireLive(m.inode());
+      case PosixCommand.HoldFile m -> requireLive(m.inode());
+      case ExtentCommand.SetFilePolicy m -> requireLive(m.inode());
+      case TreeCommand m -> requireLive(m.directory());
+      default -> {}
+    }
+  }
+
+  public void check(Command command) {
+    if (!c.isBounded() || UsageLedger.cursor(c) == 0) {
+      return;
+    }
+    switch (command) {
+      case Command.Mkdir m -> {
+        requireDepth(m.parent(), 1);
+        create(m.parent(), m.name());
+      }
+      case Command.Create m -> create(m.parent(), m.name());
+      case Command.Mknod m -> create(m.parent(), m.name());
+      case Command.Symlink m -> create(m.parent(), m.name());
+      case PosixCommand.Delegate m -> check(m.directory());
+      case PosixCommand.CreateHeld m -> check(m.file());
+      case PosixCommand.MakeSpecial m -> check(m.node());
+      case PosixCommand.RenameWithWhiteout m -> {
+        check(m.rename());
+        quotas.requireNewFile(m.rename().parent(), 0, null, () -> 0);
+      }
+      case Command.HardLink m -> link(m);
+      case Command.Rename m -> rename(m);
+      case JournalCommand.OpenJournal m -> openJournal(m.inode());
+      default -> {}
+    }
+  }
+
+  private void create(long parent, String name) {
+    quotas.requireEntry(parent, name, ONE_INODE);
+  }
+
+  private void link(Command.HardLink m) {
+    InodeRow file = c.inode(m.inode());
+    if (file != null && file.attr().links() == 0) {
+      quotas.requireEntry(m.parent(), m.name(), quotas.totals(m.inode()));
+    }
+  }
+
+  private void rename(Command.Rename m) {
+    EntryRow source =
+        m.parent() == m.newParent() ? null : Inodes.entryIfValid(c, m.parent(), m.name());
+    if (source != null) {
+      EntryRow target = Inodes.entryIfValid(c, m.newParent(), m.newName());
+      move(m.parent(), m.newParent(), source, target);
+      if (m.exchange() && target != null) {
+        move(m.newParent(), m.parent(), target, source);
+      }
+    }
+  }
+
+  private void move(long parent, long newParent, EntryRow moved, @Nullable EntryRow replaced) {
+    if (moved.type() == FileType.DIRECTORY) {
+      requireDepth(newParent, 1 + UsageLedger.of(c, moved.inode()).height());
+    }
+    quotas.requireMove(parent, newParent, moved.inode(), replaced);
+  }
+
+  /** Every change updates the totals of all directories above it. */
+  private void requireDepth(long parent, int added) {
+    int levels = added;
+    for (InodeRow at = c.inode(parent); at != null && at.parent() != 0; at = c.inode(at.parent())) {
+      if (++levels > Inodes.MAX_DEPTH) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE,
+            "Directories can be nested " + Inodes.MAX_DEPTH + " levels deep at most");
+      }
+    }
+  }
+
+  /** After either refusal the writer commits instead. */
+  private void openJournal(long inode) {
+    InodeRow file = c.inode(inode);
+    if (file != null) {
+      quotas.requireJournal(file);
+      if (SnapshotFence.covers(c, inode)) {
+        throw new Refusal(ErrorCode.CONFLICT, "inode " + inode + ": a snapshot is being taken");
+      }
+    }
+  }
+}

@@ -1,0 +1,23 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.BlockKey;
+import org.jspecify.annotations.NullMarked;
+
+/** Requests about the {@link BackupManifest} of one disk. They need no token, and so no master. */
+@NullMarked
+public sealed interface ManifestRequest extends ChunkRequest.Backup {
+  long disk();
+
+  /** Replaces the manifest durably. Answered by an empty {@link ChunkReply.Manifest}. */
+  @Tag(3120)
+  record WriteManifest(long disk, BackupManifest manifest) implements ManifestRequest {}
+
+  /** Answered by {@link ChunkReply.Manifest}. */
+  @Tag(3121)
+  record ReadManifest(long disk) implements ManifestRequest {}
+
+  /** Like {@link ChunkRequest.ReadBlock}, for a chunk that the manifest lists. */
+  @Tag(3122)
+  record ReadBackupBlock(long disk, BlockKey block, long offset, int length)
+      implements ManifestRequest {}
+}

@@ -1,0 +1,45 @@
+package dev.ashlar.protocol.message;
+
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Commands on whole directory trees: snapshots and quotas. They need {@link
+ * dev.ashlar.protocol.FeatureLevel#STEPWISE}, and are answered by {@link MasterReply.Done} unless
+ * stated otherwise.
+ */
+@NullMarked
+public sealed interface TreeCommand extends Command.Extension {
+  long directory();
+
+  /**
+   * Freezes a tree, with every fsync that was acknowledged. Answered by a {@link
+   * TreeReply.SnapshotPage} with the new snapshot.
+   *
+   * @param guid identifies the content across clusters
+   * @param recall whether to wait for the queued operations of mounts with write-back
+   * @param replaces if not 0, the id of a snapshot of this directory, which is deleted in the same
+   *     step; CONFLICT if it is gone
+   */
+  @Tag(3100)
+  record CreateSnapshot(long directory, String name, long guid, boolean recall, long replaces)
+      implements TreeCommand {}
+
+  @Tag(3101)
+  record DeleteSnapshot(long directory, String name) implements TreeCommand {}
+
+  /**
+   * Replaces a snapshot schedule.
+   *
+   * @param volume empty for the directory itself, or the name of a volume in it
+   * @param everyMs 0 to remove the schedule
+   */
+  @Tag(3102)
+  record SetSchedule(long directory, String volume, long everyMs, int keep) implements TreeCommand {
+    public static final long MIN_EVERY_MS = 1_000;
+    public static final int MAX_KEEP = 1_000;
+  }
+
+  /** Replaces the limits of a tree; see {@link TreeReply.Quota}. */
+  @Tag(3103)
+  record SetQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {}
+}

@@ -1,0 +1,120 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Replies to {@link TreeRequest} and {@link TreeCommand}. */
+@NullMarked
+public sealed interface TreeReply extends MasterReply.Tree {
+  /**
+   * A snapshot of a directory.
+   *
+   * @param id grows with each snapshot of the cluster
+   * @param path the present path of the directory
+   * @param root the inode number of the directory inside the snapshot
+   * @param guid equal for a snapshot and its received copies
+   * @param heldBytes the data that neither a newer snapshot nor the live files have, before
+   *     encoding
+   */
+  record Snapshot(
+      long id,
+      long directory,
+      String path,
+      String name,
+      long root,
+      long guid,
+      long createdNs,
+      long heldBytes) {}
+
+  /**
+   * @param next 0 on the last page
+   */
+  @Tag(3150)
+  record SnapshotPage(List<Snapshot> snapshots, long next) implements TreeReply {}
+
+  /** See {@link TreeCommand.SetSchedule}. */
+  record Schedule(long directory, String path, String volume, long everyMs, int keep) {}
+
+  @Tag(3151)
+  record Schedules(List<Schedule> schedules) implements TreeReply {}
+
+  /**
+   * A changed inode, or a changed entry of a directory. Paths start with a slash, which stands for
+   * the compared directory.
+   *
+   * @param oldPath a path of the inode, or of the directory of the entry
+   * @param name empty for the inode itself
+   * @param before null if the entry did not exist
+   * @param after null if the entry no longer exists
+   * @param xattrs whether the inode's extended attributes differ
+   */
+  record Difference(
+      String oldPath,
+      String newPath,
+      String name,
+      @Nullable Attr before,
+      @Nullable Attr after,
+      boolean xattrs) {}
+
+  /**
+   * @param next empty on the last page; any page may have no items
+   */
+  @Tag(3152)
+  record Differences(List<Difference> differences, byte[] next) implements TreeReply {}
+
+  /** A file and one of its paths, in the form of {@link Difference}. */
+  record Located(String path, Attr attr) {}
+
+  /**
+   * @param files those that were found
+   * @param examined how many of the requested files this reply covers
+   */
+  @Tag(3153)
+  record Locations(List<Located> files, int examined) implements TreeReply {}
+
+  /**
+   * The totals of everything below a directory. A file with several names counts under its first.
+   *
+   * @param bytes the lengths of the files
+   * @param allocatedBytes the same without holes
+   * @param inodes files, directories and symbolic links
+   */
+  record Totals(long bytes, long allocatedBytes, long files, long inodes) {
+    public static final Totals NONE = new Totals(0, 0, 0, 0);
+
+    public Totals plus(Totals other) {
+      return new Totals(
+          bytes + other.bytes,
+          allocatedBytes + other.allocatedBytes,
+          files + other.files,
+          inodes + other.inodes);
+    }
+
+    public Totals negated() {
+      return new Totals(-bytes, -allocatedBytes, -files, -inodes);
+    }
+  }
+
+  /**
+   * The limits of a tree.
+   *
+   * @param maxBytes for {@link Totals#allocatedBytes}; 0 for no limit
+   * @param maxFiles for {@link Totals#inodes}; 0 for no limit
+   */
+  record Quota(long directory, String path, long maxBytes, long maxFiles, Totals used) {}
+
+  /**
+   * @param totals null for a file, in a snapshot, for credentials with a uid, and while the masters
+   *     are counting after an upgrade
+   * @param quotas those of the directory and of the directories above it, nearest first
+   */
+  @Tag(3154)
+  record TreeUsage(@Nullable Totals totals, List<Quota> quotas) implements TreeReply {}
+
+  /**
+   * @param next 0 on the last page
+   */
+  @Tag(3155)
+  record QuotaPage(List<Quota> quotas, long next) implements TreeReply {}
+}

@@ -1,0 +1,62 @@
+package dev.ashlar.protocol.message;
+
+import org.jspecify.annotations.NullMarked;
+
+/** Queries about snapshots, usage and quotas. */
+@NullMarked
+public sealed interface TreeRequest extends MasterRequest.Tree {
+  /** The most items in a request or a reply. */
+  int PAGE = 1_000;
+
+  /**
+   * Answered by {@link TreeReply.SnapshotPage}, newest first.
+   *
+   * @param directory 0 for the snapshots of all directories
+   * @param before 0, or the {@code next} of the previous page
+   */
+  @Tag(3100)
+  record ListSnapshots(long directory, long before) implements TreeRequest {}
+
+  /** Answered by {@link TreeReply.Schedules}. */
+  @Tag(3101)
+  record ListSchedules() implements TreeRequest {}
+
+  /**
+   * Compares two states of one directory, of which at least one is in a snapshot. Only inodes that
+   * are below it in both states are compared. Answered by {@link TreeReply.Differences}.
+   *
+   * @param entries whether to compare the entries of directories, or else attributes and versions
+   * @param cursor empty, or the {@code next} of the previous page
+   */
+  @Tag(3102)
+  record Compare(long from, long to, boolean entries, byte[] cursor) implements TreeRequest {}
+
+  /**
+   * Finds files below a directory, which may be in another snapshot than they are. Answered by
+   * {@link TreeReply.Locations}.
+   */
+  @Tag(3103)
+  record LocateFiles(long directory, long[] inodes) implements TreeRequest {}
+
+  /**
+   * The attributes of a file in the newest snapshot above it. Answered by AttrReply, or NOT_FOUND.
+   */
+  @Tag(3104)
+  record GetFrozenAttr(long inode) implements TreeRequest {}
+
+  /**
+   * Answered by {@link TreeReply.TreeUsage}.
+   *
+   * @param recall whether to wait for the queued operations of mounts with write-back
+   */
+  @Tag(3105)
+  record GetTreeUsage(long directory, boolean recall) implements TreeRequest {}
+
+  /**
+   * Answered by {@link TreeReply.QuotaPage}.
+   *
+   * @param after 0, or the {@code next} of the previous page
+   */
+  @Tag(3106)
+  record ListQuotas(long after) implements TreeRequest {}
+}
