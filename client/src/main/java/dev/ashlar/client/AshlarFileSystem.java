@@ -680,6 +680,14 @@ public final class AshlarFileSystem implements AutoCloseable {
     return admin;
   }
 
+  public Snapshots snapshots() {
+    return new Snapshots(services);
+  }
+
+  public DirectoryQuotas quotas() {
+    return new DirectoryQuotas(services);
+  }
+
   /** Why no master has served this client's requests for at least this long; empty if one has. */
   public Optional<String> outage(Duration atLeast) {
     return masters.outage(atLeast);

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import dev.ashlar.protocol.message.ScrubReply;
@@ -166,6 +167,19 @@ public final class ClusterAdmin {
   public <T extends MasterReply> T recovery(RecoveryRequest request, Class<T> reply)
       throws AshlarException {
     return masters.query(request, reply);
+  }
+
+  /**
+   * The metadata backups and the space that they and snapshots keep; nothing below feature level 4.
+   */
+  public RecoveryReply.Protection protection() throws AshlarException {
+    return services.level().atLeast(FeatureLevel.STEPWISE)
+        ? recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class)
+        : RecoveryReply.Protection.NONE;
+  }
+
+  public DiskBackups diskBackups() {
+    return new DiskBackups(services, this);
   }
 
   /** One page of files with their chunks, for fsck. */

@@ -62,6 +62,15 @@ public final class VolumeGuard {
    * The entry need not exist. A check outside of the volume directory rarely sends a request.
    */
   public void check(long parent, String name) throws AshlarException {
+    check(parent, name, false);
+  }
+
+  /** Like {@link #check}, for a caller that replaces volumes together with their snapshots. */
+  public void checkDetached(long parent, String name) throws AshlarException {
+    check(parent, name, true);
+  }
+
+  private void check(long parent, String name, boolean onlyAttached) throws AshlarException {
     Location volumes = location();
     boolean inside = parent == volumes.directory;
     if (!inside && !volumes.mayLeadThrough(parent, name)) {
@@ -77,25 +86,26 @@ public final class VolumeGuard {
       throw e;
     }
     if (inside) {
-      checkFile(parent, name, entry);
+      checkFile(parent, name, entry, onlyAttached);
     } else if (volumes.path.contains(entry.inode())) {
-      checkAll(volumes.directory);
+      checkAll(volumes.directory, onlyAttached);
     }
   }
 
-  private void checkAll(long directory) throws AshlarException {
+  private void checkAll(long directory, boolean onlyAttached) throws AshlarException {
     MasterReply.Entries page;
     String after = "";
     do {
       page = fs.readdirCommitted(directory, after, PAGE_ENTRIES);
       for (MasterReply.Entry entry : page.entries()) {
-        checkFile(directory, entry.name(), entry.attr());
+        checkFile(directory, entry.name(), entry.attr(), onlyAttached);
         after = entry.name();
       }
     } while (page.more());
   }
 
-  private void checkFile(long directory, String name, Attr file) throws AshlarException {
+  private void checkFile(long directory, String name, Attr file, boolean onlyAttached)
+      throws AshlarException {
     if (file.type() != FileType.FILE || !fs.services().level().hasExtents()) {
       return;
     }
@@ -106,7 +116,7 @@ public final class VolumeGuard {
       }
       return;
     }
-    if (name.contains("@")) {
+    if (name.contains("@") && !onlyAttached) {
       throw refusal(path + " is a snapshot; to remove it, use 'ashlar volume rm " + name + "'");
     }
     String commands = "'ashlar volume rm " + name + "' or 'ashlar volume rename " + name + " NEW'";
@@ -123,7 +133,7 @@ public final class VolumeGuard {
               + commands);
     }
     List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
-    if (!next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
+    if (!onlyAttached && !next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
       throw refusal(path + " is a volume that has snapshots; use " + commands);
     }
   }

@@ -1,0 +1,33 @@
+package dev.ashlar.replication;
+
+import java.io.IOException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/** Receives the records of a transfer, in order. */
+@NullMarked
+public interface ChangeSink {
+  void accept(Change change) throws IOException;
+
+  /** The offset below which the open file or the volume needs no data. */
+  default long delivered() {
+    return 0;
+  }
+
+  /** A view that also shows each record to an observer. */
+  default ChangeSink observed(Consumer<Change> observer) {
+    ChangeSink target = this;
+    return new ChangeSink() {
+      @Override
+      public void accept(Change change) throws IOException {
+        target.accept(change);
+        observer.accept(change);
+      }
+
+      @Override
+      public long delivered() {
+        return target.delivered();
+      }
+    };
+  }
+}

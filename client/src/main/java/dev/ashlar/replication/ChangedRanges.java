@@ -1,0 +1,94 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the ranges in which two versions of files may differ, without reading data: equal bytes of
+ * a chunk are equal. A relocation during the comparison can only add ranges. The versions must stay
+ * readable.
+ */
+@NullMarked
+public final class ChangedRanges {
+  private static final int PAGE = 1_000;
+
+  /** A range in which each file has either data or a hole. */
+  public record Range(long offset, long length, boolean hadData, boolean hasData) {
+    public long end() {
+      return offset + length;
+    }
+  }
+
+  private final Cursor before;
+  private final Cursor after;
+  private final long size;
+  private long at;
+
+  public ChangedRanges(AshlarFileSystem fs, Attr before, Attr after) {
+    this.before = new Cursor(fs, before);
+    this.after = new Cursor(fs, after);
+    size = after.size();
+  }
+
+  /** The next range within the size of the second file; null after the last. */
+  public @Nullable Range next() throws AshlarException {
+    while (at < size) {
+      long start = at;
+      before.seek(start);
+      after.seek(start);
+      at = Math.min(size, Math.min(before.end, after.end));
+      if (before.chunk != after.chunk || before.shift != after.shift) {
+        return new Range(start, at - start, before.chunk != 0, after.chunk != 0);
+      }
+    }
+    return null;
+  }
+
+  /** The extent or hole at an offset, which only grows. */
+  private static final class Cursor {
+    private final AshlarFileSystem fs;
+    private final Attr file;
+    private ExtentReply.@Nullable Extents page;
+    private int index;
+    long end;
+
+    /** 0 for a hole. */
+    long chunk;
+
+    /** The offset in the chunk minus that in the file. */
+    long shift;
+
+    Cursor(AshlarFileSystem fs, Attr file) {
+      this.fs = fs;
+      this.file = file;
+    }
+
+    void seek(long offset) throws AshlarException {
+      if (page == null || offset >= page.end()) {
+        page =
+            fs.extents(
+                new ExtentRequest.GetExtents(
+                    file.inode(), file.version(), offset, Long.MAX_VALUE, PAGE, 0));
+        index = 0;
+      }
+      while (index < page.extents().size() && page.extents().get(index).end() <= offset) {
+        index++;
+      }
+      ExtentReply.Extent next = index < page.extents().size() ? page.extents().get(index) : null;
+      if (next != null && next.offset() <= offset) {
+        end = next.end();
+        chunk = page.chunks().get(next.chunk()).place().chunk();
+        shift = next.chunkOffset() - next.offset();
+      } else {
+        end = next == null ? page.end() : next.offset();
+        chunk = 0;
+        shift = 0;
+      }
+    }
+  }
+}

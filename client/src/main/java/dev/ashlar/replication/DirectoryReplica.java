@@ -1,0 +1,101 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import java.io.IOException;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A directory as one side of a replication.
+ *
+ * @param notices receives messages for the user
+ */
+@NullMarked
+public record DirectoryReplica(
+    AshlarFileSystem fs, World world, String path, Consumer<String> notices) implements Replica {
+  private long directory() throws AshlarException {
+    return fs.resolve(path).attr().inode();
+  }
+
+  private List<TreeReply.Snapshot> all() throws AshlarException {
+    try {
+      return fs.snapshots().list(directory());
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return List.of();
+    }
+  }
+
+  private static Point point(TreeReply.Snapshot snapshot) {
+    return new Point(snapshot.name(), snapshot.guid(), snapshot.createdNs());
+  }
+
+  private TreeReply.Snapshot get(Point point) throws AshlarException {
+    return all().stream()
+        .filter(snapshot -> point(snapshot).equals(point))
+        .findFirst()
+        .orElseThrow(() ->
+            new AshlarException(
+                ErrorCode.NOT_FOUND,
+                path + "@" + point.name() + " was removed during the transfer"));
+  }
+
+  @Override
+  public List<Point> snapshots() throws AshlarException {
+    return all().stream()
+        .filter(snapshot -> !snapshot.name().equals(TreeReceiver.MARKER))
+        .map(DirectoryReplica::point)
+        .toList();
+  }
+
+  @Override
+  public Point snapshot(String name, boolean current) throws AshlarException {
+    return point(
+        fs.snapshots()
+            .create(
+                new TreeCommand.CreateSnapshot(
+                    directory(), name, world.secure().nextLong(), current, 0)));
+  }
+
+  @Override
+  public void remove(Point snapshot) throws AshlarException {
+    fs.snapshots().delete(directory(), snapshot.name());
+  }
+
+  @Override
+  public Change.Header header(@Nullable Point base, Point snapshot) {
+    return new Change.Header(
+        snapshot.name(),
+        snapshot.guid(),
+        base == null ? "" : base.name(),
+        base == null ? 0 : base.guid(),
+        0);
+  }
+
+  @Override
+  public void send(@Nullable Point base, Point snapshot, ChangeSink sink) throws IOException {
+    try (TreeSender sender = new TreeSender(fs, world, sink, null)) {
+      sender.sendTree(base == null ? 0 : get(base).root(), get(snapshot).root());
+    }
+  }
+
+  @Override
+  public OptionalLong interrupted() throws AshlarException {
+    return TreeReceiver.interrupted(all());
+  }
+
+  @Override
+  public Receiver receive(Change.Header header, boolean force) throws IOException {
+    return TreeReceiver.begin(fs, world, path, header, force, notices);
+  }
+}

@@ -1,0 +1,52 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells where the files of a walk are in another state of the tree, with one request for each page.
+ */
+@NullMarked
+final class Locator {
+  private final AshlarFileSystem fs;
+  private final long tree;
+  private final Map<Long, Optional<TreeReply.Located>> pending = new HashMap<>();
+
+  /**
+   * @param tree the top directory in the other state; 0 if there is none
+   */
+  Locator(AshlarFileSystem fs, long tree) {
+    this.fs = fs;
+    this.tree = tree;
+  }
+
+  void prefetch(List<MasterReply.Entry> entries) throws AshlarException {
+    if (tree != 0) {
+      long[] inodes =
+          entries.stream().mapToLong(entry -> SnapshotIds.inode(entry.attr().inode())).toArray();
+      Map<Long, TreeReply.Located> found = fs.snapshots().locate(tree, inodes);
+      Arrays.stream(inodes)
+          .forEach(inode -> pending.put(inode, Optional.ofNullable(found.get(inode))));
+    }
+  }
+
+  /** Returns null if the other state lacks the file. */
+  TreeReply.@Nullable Located take(Attr file) throws AshlarException {
+    long inode = SnapshotIds.inode(file.inode());
+    Optional<TreeReply.Located> known = pending.remove(inode);
+    return known != null
+        ? known.orElse(null)
+        : tree == 0 ? null : fs.snapshots().locate(tree, inode).get(inode);
+  }
+}

@@ -1,0 +1,149 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Returns a live tree to one of its snapshots, by undoing the differences. Data is cloned, never
+ * copied. It is not atomic; after an interruption, run it again.
+ */
+@NullMarked
+public final class Restorer {
+  /** Starts the name of the snapshot that keeps what a restore replaces. */
+  public static final String SAFETY_PREFIX = "before-restore-";
+
+  private final AshlarFileSystem fs;
+  private final World world;
+  private final TreeLock lock;
+  private final Snapshot snapshot;
+
+  Restorer(AshlarFileSystem fs, World world, TreeLock lock, Snapshot snapshot) {
+    this.fs = fs;
+    this.world = world;
+    this.lock = lock;
+    this.snapshot = snapshot;
+  }
+
+  /**
+   * Restores a snapshot, except for the volumes in it.
+   *
+   * @param path the names that lead to the part to restore; empty for everything
+   * @param onSafety receives the safety snapshot before anything is changed
+   */
+  public static void restore(
+      AshlarFileSystem fs,
+      World world,
+      Snapshot snapshot,
+      List<String> path,
+      Consumer<Snapshot> onSafety)
+      throws IOException {
+    String whole = Subtrees.child(snapshot.path(), String.join("/", path));
+    if ((whole + "/").startsWith(VolumeFiles.DIRECTORY + "/")) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "Volumes are restored one by one: use 'ashlar volume rollback NAME@"
+              + snapshot.name()
+              + "' or 'ashlar volume clone'");
+    }
+    List<MasterReply.Entry> wanted = follow(fs, snapshot.root(), path);
+    if (wanted.size() < path.size()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          String.join("/", path) + " is not in the snapshot " + snapshot.name());
+    }
+    try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
+      Restorer restorer = new Restorer(fs, world, lock, snapshot);
+      Snapshot safety = restorer.takeSafety();
+      onSafety.accept(safety);
+      if (path.isEmpty()) {
+        restorer.restoreTree(
+            safety, safety.root(), snapshot.root(), snapshot.directory() == Attr.ROOT);
+        TreeReceiver.forgetInterrupted(fs, snapshot.directory());
+      } else {
+        restorer.restorePath(safety, wanted, follow(fs, safety.root(), path));
+      }
+    }
+  }
+
+  /** The entries of the longest start of a path that exists. It follows no link. */
+  private static List<MasterReply.Entry> follow(AshlarFileSystem fs, long root, List<String> path)
+      throws AshlarException {
+    List<MasterReply.Entry> found = new ArrayList<>();
+    for (String name : path) {
+      Attr next =
+          found.isEmpty() || found.getLast().attr().isDirectory()
+              ? TreeEditor.find(fs, found.isEmpty() ? root : found.getLast().attr().inode(), name)
+              : null;
+      if (next == null) {
+        break;
+      }
+      found.add(new MasterReply.Entry(name, next));
+    }
+    return found;
+  }
+
+  Snapshot takeSafety() throws AshlarException {
+    List<String> taken =
+        fs.snapshots().list(snapshot.directory()).stream().map(Snapshot::name).toList();
+    return fs.snapshots()
+        .create(snapshot.directory(), SnapshotNames.unused(SAFETY_PREFIX, world.wallMs(), taken));
+  }
+
+  /** Restores everything, including volumes, which must be detached. */
+  void restoreAll(Snapshot safety) throws IOException {
+    restoreTree(safety, safety.root(), snapshot.root(), false);
+  }
+
+  private void restoreTree(Snapshot safety, long from, long to, boolean skipVolumes)
+      throws IOException {
+    try (TreeEditor editor = editor(safety, from);
+        TreeSender sender = new TreeSender(fs, world, editor, editor)) {
+      sender.skip(path -> skipVolumes && (path + "/").startsWith(VolumeFiles.DIRECTORY + "/"));
+      sender.sendTree(from, to);
+    }
+  }
+
+  private TreeEditor editor(Snapshot safety, long frozen) {
+    return new TreeEditor(fs, lock.posix(), world, frozen, safety.id(), TreeEditor.Mode.RESTORE);
+  }
+
+  private void restorePath(
+      Snapshot safety, List<MasterReply.Entry> wanted, List<MasterReply.Entry> present)
+      throws IOException {
+    Attr target = wanted.getLast().attr();
+    Attr now = present.size() == wanted.size() ? present.getLast().attr() : null;
+    if (now != null
+        && now.isDirectory()
+        && SnapshotIds.inode(now.inode()) == SnapshotIds.inode(target.inode())) {
+      restoreTree(safety, now.inode(), target.inode(), false);
+      return;
+    }
+    int kept =
+        (int)
+            present.stream()
+                .limit(wanted.size() - 1)
+                .takeWhile(entry -> entry.attr().isDirectory())
+                .count();
+    try (TreeEditor editor =
+            editor(safety, kept == 0 ? safety.root() : present.get(kept - 1).attr().inode());
+        TreeSender sender = new TreeSender(fs, world, editor, editor)) {
+      sender.sendEntry(
+          kept < present.size() ? present.get(kept).attr() : null,
+          wanted.subList(kept, wanted.size() - 1),
+          wanted.getLast());
+    }
+  }
+}

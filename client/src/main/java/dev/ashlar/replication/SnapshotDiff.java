@@ -1,0 +1,144 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Lists what was added, removed, changed and renamed between two states of a directory. */
+@NullMarked
+public final class SnapshotDiff {
+  /** The kinds of change. */
+  public enum Kind {
+    ADDED,
+    REMOVED,
+    CHANGED,
+    RENAMED
+  }
+
+  /**
+   * One change. Paths start with a slash, which stands for the directory.
+   *
+   * @param path the new path; the old one of what was removed
+   * @param from the old path of what was renamed, else null
+   */
+  public record Item(Kind kind, String path, @Nullable String from, NodeType type) {}
+
+  private final AshlarFileSystem fs;
+  private final Locator inOld;
+  private final Locator inNew;
+  private final Snapshots.Visitor<Item> visitor;
+
+  private SnapshotDiff(AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) {
+    this.fs = fs;
+    this.visitor = visitor;
+    inOld = new Locator(fs, from);
+    inNew = new Locator(fs, to);
+  }
+
+  /**
+   * Visits the changes. A directory has not changed just because its entries have.
+   *
+   * @param from the directory in a snapshot
+   * @param to the directory in another one, or the live one
+   */
+  public static void compare(
+      AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) throws IOException {
+    SnapshotDiff diff = new SnapshotDiff(fs, from, to, visitor);
+    fs.snapshots().compare(from, to, true, diff::entry);
+    fs.snapshots().compare(from, to, false, diff::inode);
+  }
+
+  private void entry(TreeReply.Difference entry) throws IOException {
+    Attr before = entry.before();
+    Attr after = entry.after();
+    String newPath = Subtrees.child(entry.newPath(), entry.name());
+    if (before != null
+        && after != null
+        && !before.isDirectory()
+        && NodeType.of(before) == NodeType.of(after)
+        && inNew.take(before) == null
+        && inOld.take(after) == null) {
+      visitor.visit(
+          new Item(Kind.CHANGED, newPath, null, NodeType.of(after))); // as an editor saves a file
+      return;
+    }
+    if (before != null) {
+      walk(
+          Subtrees.child(entry.oldPath(), entry.name()),
+          new MasterReply.Entry(entry.name(), before),
+          Kind.REMOVED,
+          inNew);
+    }
+    if (after != null) {
+      walk(newPath, new MasterReply.Entry(entry.name(), after), Kind.ADDED, inOld);
+    }
+  }
+
+  private void walk(String topPath, MasterReply.Entry top, Kind kind, Locator other)
+      throws IOException {
+    Subtrees.Visitor each =
+        new Subtrees.Visitor() {
+          @Override
+          public void page(List<MasterReply.Entry> entries) throws IOException {
+            other.prefetch(entries);
+          }
+
+          @Override
+          public boolean visit(long parent, String path, MasterReply.Entry entry)
+              throws IOException {
+            Attr attr = entry.attr();
+            TreeReply.Located there = other.take(attr);
+            if (there == null
+                || !(attr.isDirectory() || (attr.links() == 1 && there.attr().links() == 1))) {
+              visitor.visit(new Item(kind, path, null, NodeType.of(attr)));
+            } else if (kind == Kind.ADDED) {
+              visitor.visit(new Item(Kind.RENAMED, path, there.path(), NodeType.of(attr)));
+            }
+            return there == null && attr.isDirectory();
+          }
+        };
+    if (each.visit(0, topPath, top)) {
+      Subtrees.walk(fs, 0, topPath, top, each);
+    }
+  }
+
+  private void inode(TreeReply.Difference inode) throws IOException {
+    Attr before = Objects.requireNonNull(inode.before());
+    Attr after = Objects.requireNonNull(inode.after());
+    boolean changed =
+        inode.xattrs()
+            || before.mode() != after.mode()
+            || before.uid() != after.uid()
+            || before.gid() != after.gid()
+            || (!after.isDirectory()
+                && (before.modifiedNs() != after.modifiedNs()
+                    || before.size() != after.size()
+                    || contentDiffers(before, after)));
+    if (changed) {
+      visitor.visit(new Item(Kind.CHANGED, inode.newPath(), null, NodeType.of(after)));
+    }
+  }
+
+  /** A restored file has a new version with the old content. */
+  private boolean contentDiffers(Attr before, Attr after) throws AshlarException {
+    try {
+      return before.version() != after.version()
+          && new ChangedRanges(fs, before, after).next() != null;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.VERSION_GONE) {
+        throw e;
+      }
+      return true; // the live file has changed again
+    }
+  }
+}

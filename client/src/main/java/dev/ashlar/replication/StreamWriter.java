@@ -1,0 +1,57 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.io.BufferedOutputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.NullMarked;
+
+/** Writes records as a stream; see docs/FORMATS.md. The target stays open. */
+@NullMarked
+public final class StreamWriter implements ChangeSink {
+  static final byte[] MAGIC = "ASHLAR STREAM 1\n".getBytes(StandardCharsets.US_ASCII);
+  static final int MAX_RECORD_BYTES = 16 << 20;
+
+  private final DataOutputStream out;
+  private int checksum;
+
+  public StreamWriter(OutputStream target) {
+    out = new DataOutputStream(new BufferedOutputStream(target, 256 << 10));
+  }
+
+  /**
+   * Each checksum covers the one before it, so that no record can be dropped, repeated or moved.
+   */
+  static int checksum(int previous, byte[] record) {
+    CRC32C crc = new CRC32C();
+    crc.update(ByteBuffer.allocate(Integer.BYTES).putInt(previous).array());
+    crc.update(record);
+    return (int) crc.getValue();
+  }
+
+  @Override
+  public void accept(Change change) throws IOException {
+    byte[] record = RecordCodec.encodeTagged((Record) change);
+    if (record.length > MAX_RECORD_BYTES) {
+      throw new AshlarException(
+          ErrorCode.TOO_LARGE,
+          "A file has more than 16 MiB of extended attributes, which a stream cannot hold");
+    }
+    if (change instanceof Change.Header) {
+      out.write(MAGIC);
+    }
+    checksum = checksum(checksum, record);
+    out.writeInt(record.length);
+    out.writeInt(checksum);
+    out.write(record);
+    if (change instanceof Change.End) {
+      out.flush();
+    }
+  }
+}

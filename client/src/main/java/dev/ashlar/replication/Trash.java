@@ -1,0 +1,93 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import java.io.IOException;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * A directory that keeps the objects that lose their names during a transfer until its end, so that
+ * they can get other names and the transfer can be undone.
+ */
+@NullMarked
+final class Trash {
+  private final AshlarFileSystem fs;
+  private final long parent;
+  private final String name;
+
+  private volatile long inode;
+
+  /**
+   * @param transfer tells this directory from those of other transfers
+   */
+  Trash(AshlarFileSystem fs, long parent, long transfer) {
+    this.fs = fs;
+    this.parent = parent;
+    name = ".ashlar-transfer-" + transfer;
+  }
+
+  /** Call on one thread, before the other methods are used by several. */
+  void create() throws AshlarException {
+    if (inode == 0) {
+      Attr existing = TreeEditor.find(fs, parent, name);
+      inode = (existing == null ? fs.mkdir(parent, name, 0700) : existing).inode();
+    }
+  }
+
+  long inode() {
+    return inode;
+  }
+
+  /** The name of an object in this directory. */
+  static String nameOf(long object) {
+    return Long.toString(object);
+  }
+
+  /** The name of a new file that will get further names. */
+  static String nameOfLink(long link) {
+    return "link" + link;
+  }
+
+  /** Moves an entry here. A further name of a file that is here already is removed. */
+  void put(long directory, String entry, long object) throws AshlarException {
+    try {
+      fs.rename(directory, entry, inode, nameOf(object), true, false);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS) {
+        throw e;
+      }
+      fs.unlink(directory, entry);
+    }
+  }
+
+  /** Deletes this directory with all that is left in it. */
+  void delete(OrderedTasks tasks) throws IOException {
+    Attr top = TreeEditor.find(fs, parent, name);
+    if (top != null && top.isDirectory()) {
+      Subtrees.walk(
+          fs,
+          parent,
+          "/",
+          new MasterReply.Entry(name, top),
+          new Subtrees.Visitor() {
+            @Override
+            public boolean visit(long directory, String path, MasterReply.Entry entry)
+                throws IOException {
+              if (!entry.attr().isDirectory()) {
+                tasks.run(() -> fs.unlink(directory, entry.name()));
+              }
+              return entry.attr().isDirectory();
+            }
+
+            @Override
+            public void leave(long directory, MasterReply.Entry emptied) throws IOException {
+              tasks.then(() -> fs.rmdir(directory, emptied.name()));
+            }
+          });
+      tasks.drain();
+    }
+  }
+}

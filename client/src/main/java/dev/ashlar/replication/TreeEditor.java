@@ -1,0 +1,352 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies {@link Change}s to a live directory whose present state a snapshot has frozen. Base paths
+ * are looked up in that snapshot one name at a time, and everything else goes by inode, so no
+ * record can reach outside of the directory. For one thread.
+ */
+@NullMarked
+final class TreeEditor implements ChangeSink, AutoCloseable {
+  /** The kinds of transfer. */
+  enum Mode {
+    /** Deletes nothing before the end, so that it can be undone exactly. */
+    RECEIVE,
+    /** Repeats a {@link #RECEIVE}, and skips what that has done. */
+    RESUME,
+    /** Deletes files at once, because their snapshot keeps them. Policies are restored too. */
+    RESTORE
+  }
+
+  /**
+   * A directory that gets entries.
+   *
+   * @param inherits whether its new entries may inherit an ACL
+   * @param metadata null for a directory of the base
+   */
+  private record Directory(long inode, boolean inherits, Change.@Nullable Metadata metadata) {}
+
+  /**
+   * An object other than a new directory, between its opening record and its {@link Change.Close}.
+   */
+  private record Open(
+      @Nullable FileEditor content,
+      Change.Metadata metadata,
+      Creation object,
+      boolean mayHaveXattrs,
+      long link) {}
+
+  private interface Creation {
+    Attr run() throws AshlarException;
+  }
+
+  private final AshlarFileSystem fs;
+  private final PosixFileSystem posix;
+  private final long root;
+  private final BasePaths base;
+  private final Mode mode;
+  private final OrderedTasks tasks;
+  private final Trash trash;
+  private final MetadataWriter attributes;
+  private final VolumeGuard volumes;
+  private final Deque<Directory> directories = new ArrayDeque<>();
+  private @Nullable Open open;
+  private String entered = "";
+
+  /** The kinds of record come in phases, and each sees all effects of the one before. */
+  private int phase;
+
+  /**
+   * @param frozen the directory in the snapshot
+   * @param snapshot the id of that snapshot
+   */
+  TreeEditor(
+      AshlarFileSystem fs,
+      PosixFileSystem posix,
+      World world,
+      long frozen,
+      long snapshot,
+      Mode mode) {
+    this.fs = fs;
+    this.posix = posix;
+    this.mode = mode;
+    root = SnapshotIds.inode(frozen);
+    base = new BasePaths(fs, frozen);
+    tasks = new OrderedTasks(world);
+    trash = new Trash(fs, root, snapshot);
+    attributes = new MetadataWriter(fs, mode == Mode.RESTORE);
+    volumes = new VolumeGuard(fs);
+  }
+
+  static AshlarException invalid(String reason) {
+    return new AshlarException(ErrorCode.INVALID, "The stream is invalid: " + reason);
+  }
+
+  /** Returns null if there is no such entry. */
+  static @Nullable Attr find(AshlarFileSystem fs, long directory, String name)
+      throws AshlarException {
+    FileNames.check(name);
+    try {
+      Attr found = fs.lookup(directory, name);
+      return SnapshotIds.slot(found.inode()) == SnapshotIds.LIST_SLOT ? null : found;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return null;
+    }
+  }
+
+  @Override
+  public void accept(Change change) throws IOException {
+    if (open != null
+        && !(change instanceof Change.Data
+            || change instanceof Change.Hole
+            || change instanceof Change.Close)) {
+      throw invalid("a file is not closed");
+    }
+    switch (change) {
+      case Change.Header _ -> throw invalid("it has a second header");
+      case Change.Detach m -> detach(m);
+      case Change.Enter m -> enter(m.basePath());
+      case Change.Attach m -> attach(m);
+      case Change.Create m -> create(m);
+      case Change.Link m -> link(m);
+      case Change.Update m -> update(m);
+      case Change.Data m -> content().add(m, m.offset(), m.bytes().length);
+      case Change.Hole m -> content().add(m, m.offset(), m.length());
+      case Change.Close _ -> closeObject();
+      case Change.End m -> end(m.root());
+    }
+  }
+
+  @Override
+  public long delivered() {
+    return open == null || open.content == null ? 0 : open.content.delivered();
+  }
+
+  /** Gives the open file the content of one in the same cluster. */
+  void cloneContent(@Nullable Attr before, Attr source) throws AshlarException {
+    content().cloneFrom(before, source);
+  }
+
+  private FileEditor content() throws AshlarException {
+    if (open == null || open.content == null) {
+      throw invalid("it has data outside of a file");
+    }
+    return open.content;
+  }
+
+  private void beginPhase(int next) throws IOException {
+    if (next < phase || directories.size() > 1) {
+      throw invalid("its records are out of order");
+    }
+    if (next > phase) {
+      tasks.drain();
+      directories.clear();
+      phase = next;
+    }
+  }
+
+  private void detach(Change.Detach m) throws IOException {
+    beginPhase(0);
+    BasePaths.Found old = base.entry(m.basePath());
+    volumes.checkDetached(old.parent(), old.name());
+    boolean kept = m.needed() || old.attr().isDirectory() || mode != Mode.RESTORE;
+    if (kept) {
+      trash.create();
+    }
+    tasks.run(() -> {
+      Attr live = find(fs, old.parent(), old.name());
+      if (live != null && live.inode() == old.inode() && kept) {
+        trash.put(old.parent(), old.name(), old.inode());
+      } else if (live != null && live.inode() == old.inode()) {
+        fs.unlink(old.parent(), old.name());
+      }
+    });
+  }
+
+  private void enter(String path) throws IOException {
+    beginPhase(1);
+    if (directories.isEmpty() || !path.equals(entered)) {
+      long directory = base.directory(path);
+      directories.clear();
+      directories.push(
+          new Directory(directory, fs.listxattrs(directory).contains(Acl.DEFAULT), null));
+      entered = path;
+    }
+  }
+
+  private Directory current() throws AshlarException {
+    if (directories.isEmpty()) {
+      throw invalid("it has a name outside of a directory");
+    }
+    return directories.getFirst();
+  }
+
+  /** What an interrupted transfer has left under a name of the current directory. */
+  private @Nullable Attr leftover(String name) throws AshlarException {
+    FileNames.check(name);
+    return mode == Mode.RESUME ? find(fs, current().inode, name) : null;
+  }
+
+  private void attach(Change.Attach m) throws IOException {
+    long directory = current().inode;
+    BasePaths.Found old = base.entry(m.basePath());
+    if (leftover(m.name()) != null) {
+      return;
+    }
+    if (!old.attr().isDirectory()) {
+      tasks.run(() -> fs.link(old.inode(), directory, m.name()));
+      return;
+    }
+    trash.create();
+    boolean detached = fs.lookup(old.inode(), "..").inode() == trash.inode();
+    fs.rename(
+        detached ? trash.inode() : old.parent(),
+        detached ? Trash.nameOf(old.inode()) : old.name(),
+        directory,
+        m.name(),
+        true,
+        false);
+  }
+
+  private void link(Change.Link m) throws IOException {
+    long directory = current().inode;
+    if (leftover(m.name()) == null) {
+      trash.create();
+      tasks.then(() ->
+          fs.link(
+              fs.lookup(trash.inode(), Trash.nameOfLink(m.link())).inode(), directory, m.name()));
+    }
+  }
+
+  private void create(Change.Create m) throws IOException {
+    Directory parent = current();
+    Change.Metadata wanted = m.metadata();
+    Attr existing = leftover(m.name());
+    if (existing != null && NodeType.of(existing) != wanted.type()) {
+      throw new AshlarException(ErrorCode.CONFLICT, m.name() + " was changed during the transfer");
+    }
+    boolean mayHaveXattrs = parent.inherits || existing != null;
+    if (wanted.type() == NodeType.DIRECTORY) {
+      long inode = (existing == null ? fs.mkdir(parent.inode, m.name(), 0700) : existing).inode();
+      directories.push(new Directory(inode, mayHaveXattrs, wanted));
+      return;
+    }
+    if (m.link() != 0) {
+      trash.create();
+    }
+    if (wanted.type() == NodeType.FILE) {
+      FileEditor content =
+          new FileEditor(
+              fs,
+              parent.inode,
+              m.name(),
+              existing,
+              wanted,
+              mode == Mode.RESTORE ? wanted.policy() : "",
+              existing == null ? 0 : existing.size());
+      open = new Open(content, wanted, content::finish, mayHaveXattrs, m.link());
+    } else {
+      open =
+          new Open(
+              null,
+              wanted,
+              () -> existing != null ? existing : createSpecial(parent.inode, m.name(), wanted),
+              mayHaveXattrs,
+              m.link());
+    }
+  }
+
+  private Attr createSpecial(long parent, String name, Change.Metadata wanted)
+      throws AshlarException {
+    Owner owner = new Owner(wanted.uid(), wanted.gid());
+    return wanted.type() == NodeType.SYMLINK
+        ? posix.symlink(parent, name, wanted.target(), owner)
+        : posix.mknod(
+            parent, name, wanted.type(), MetadataWriter.initialMode(wanted), wanted.rdev(), owner);
+  }
+
+  private void update(Change.Update m) throws IOException {
+    beginPhase(2);
+    BasePaths.Found old = base.entry(m.basePath());
+    Change.Metadata wanted = m.metadata();
+    if (NodeType.of(old.attr()) != wanted.type()) {
+      throw invalid(m.basePath() + " has another type in the base");
+    }
+    Attr live = fs.getattr(old.inode());
+    if (wanted.type() == NodeType.FILE) {
+      volumes.checkDetached(old.parent(), old.name());
+      if (mode == Mode.RESTORE && !live.policy().equals(wanted.policy())) {
+        live = fs.setPolicy(live.inode(), wanted.policy());
+      }
+      FileEditor content = new FileEditor(fs, 0, old.name(), live, wanted, "", 0);
+      open = new Open(content, wanted, content::finish, true, 0);
+    } else {
+      Attr unchanged = live;
+      open = new Open(null, wanted, () -> unchanged, true, 0);
+    }
+  }
+
+  private void closeObject() throws IOException {
+    Open object = open;
+    if (object == null) {
+      Directory directory = current();
+      Change.Metadata wanted = directory.metadata;
+      if (wanted == null) {
+        throw invalid("it closes more than it opens");
+      }
+      directories.pop();
+      tasks.then(() -> attributes.apply(fs.getattr(directory.inode), wanted, directory.inherits));
+      return;
+    }
+    OrderedTasks.Step finish =
+        () -> {
+          Attr attr = object.object.run();
+          attributes.apply(attr, object.metadata, object.mayHaveXattrs);
+          if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
+            fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
+          }
+        };
+    if (object.content == null || object.content.isSmall()) {
+      tasks.run(finish);
+    } else {
+      finish.run();
+    }
+    open = null;
+  }
+
+  private void end(Change.@Nullable Metadata wanted) throws IOException {
+    beginPhase(3);
+    trash.delete(tasks);
+    if (wanted != null) {
+      attributes.apply(fs.getattr(root), wanted, true);
+    }
+  }
+
+  @Override
+  public void close() {
+    tasks.close();
+    if (open != null && open.content != null) {
+      open.content.abort();
+    }
+  }
+}

@@ -1,0 +1,59 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileLocks;
+import dev.ashlar.client.LockOwner;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.time.Duration;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Keeps two transfers from changing one directory at a time. The lock ends when its process dies.
+ */
+@NullMarked
+final class TreeLock implements AutoCloseable {
+  /** Outlasts the lease of a process that was killed. */
+  private static final Duration WAIT = Duration.ofSeconds(35);
+
+  /** A byte that no user of {@code ashlar lock} means. */
+  private static final long START = FileLocks.END - 1;
+
+  private final PosixFileSystem posix;
+  private final LockOwner owner;
+
+  TreeLock(AshlarFileSystem fs, long directory) throws AshlarException {
+    posix = new PosixFileSystem(fs);
+    owner = new LockOwner(directory, LockOwner.Kind.RANGE, 1, 0);
+    try {
+      if (posix.locks().tryLock(owner, START, FileLocks.END, true, WAIT).isEmpty()) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT,
+            "Another restore, receive or replicate is changing this directory: wait for it to end");
+      }
+    } catch (AshlarException e) {
+      try (posix) {
+        throw e;
+      }
+    }
+  }
+
+  PosixFileSystem posix() {
+    return posix;
+  }
+
+  /** Fails if the lock is known to be lost, for example after a long pause of this process. */
+  void check() throws AshlarException {
+    if (!posix.locks().holds(owner)) {
+      throw new AshlarException(
+          ErrorCode.LEASE_LOST,
+          "The transfer was out of touch with the masters for too long: run it again");
+    }
+  }
+
+  @Override
+  public void close() throws AshlarException {
+    posix.close();
+  }
+}

@@ -1,0 +1,262 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives one snapshot into a directory. A marker snapshot freezes the directory first. It
+ * resolves the base paths, is the state to which a failed transfer returns, and becomes the new
+ * snapshot in one step at the end. If it is left behind, the same transfer resumes, and any other
+ * one undoes it first.
+ */
+@NullMarked
+public final class TreeReceiver implements Replica.Receiver {
+  /** The name of the marker, also among the snapshots of a volume. */
+  public static final String MARKER = "receive-in-progress";
+
+  private static final class Modified extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    Modified(String path) {
+      super(path);
+    }
+  }
+
+  private final AshlarFileSystem fs;
+  private final World world;
+  private final String path;
+  private final long directory;
+  private final Change.Header header;
+  private final Consumer<String> notices;
+  private final TreeLock lock;
+  private @Nullable Snapshot marker;
+  private @Nullable TreeEditor editor;
+
+  private TreeReceiver(
+      AshlarFileSystem fs, World world, String path, Change.Header header, Consumer<String> notices)
+      throws AshlarException {
+    this.fs = fs;
+    this.world = world;
+    this.path = path;
+    this.header = header;
+    this.notices = notices;
+    if (header.volumeBytes() != 0) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "This is the stream of a volume: use 'ashlar volume receive'");
+    }
+    FeatureLevel.require(fs.featureLevel(), FeatureLevel.STEPWISE, "Receiving a snapshot");
+    directory = (header.base().isEmpty() ? fs.mkdirs(path, 0755) : fs.resolve(path).attr()).inode();
+    lock = new TreeLock(fs, directory);
+  }
+
+  /**
+   * Checks that the directory is ready for a transfer, and begins it.
+   *
+   * @param force whether to undo the changes since the base, which a safety snapshot then keeps
+   * @param notices receives messages for the user
+   */
+  public static TreeReceiver begin(
+      AshlarFileSystem fs,
+      World world,
+      String path,
+      Change.Header header,
+      boolean force,
+      Consumer<String> notices)
+      throws IOException {
+    TreeReceiver receiver = new TreeReceiver(fs, world, path, header, notices);
+    try {
+      receiver.prepare(force);
+      return receiver;
+    } catch (IOException | RuntimeException e) {
+      try (receiver) {
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * The identity of an interrupted transfer into a directory; see {@link Change.Header#transfer}.
+   */
+  static OptionalLong interrupted(List<Snapshot> snapshots) {
+    return snapshots.stream()
+        .filter(snapshot -> snapshot.name().equals(MARKER))
+        .mapToLong(Snapshot::guid)
+        .findFirst();
+  }
+
+  /** Keeps an interrupted transfer from being resumed after its work was replaced. */
+  static void forgetInterrupted(AshlarFileSystem fs, long directory) throws AshlarException {
+    if (interrupted(fs.snapshots().list(directory)).isPresent()) {
+      fs.snapshots().delete(directory, MARKER);
+    }
+  }
+
+  private static @Nullable Snapshot find(List<Snapshot> snapshots, Predicate<Snapshot> wanted) {
+    return snapshots.stream().filter(wanted).findFirst().orElse(null);
+  }
+
+  private void prepare(boolean force) throws IOException {
+    List<Snapshot> snapshots = fs.snapshots().list(directory);
+    Snapshot taken = find(snapshots, snapshot -> snapshot.name().equals(header.name()));
+    if (header.name().equals(MARKER) || (taken != null && taken.guid() != header.guid())) {
+      throw new AshlarException(
+          ErrorCode.EXISTS,
+          path
+              + "@"
+              + header.name()
+              + " exists and is another snapshot than the one that is sent: remove it first");
+    }
+    if (taken != null) {
+      notices.accept(path + "@" + header.name() + " was received before");
+      return;
+    }
+    Snapshot base =
+        header.base().isEmpty()
+            ? null
+            : find(snapshots, snapshot -> snapshot.guid() == header.baseGuid());
+    if (base == null && !header.base().isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "The stream has the changes since the snapshot '"
+              + header.base()
+              + "', which "
+              + path
+              + " has not received: send that first, or give --since a snapshot that both sides have");
+    }
+    Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(MARKER));
+    if (left != null && left.guid() == header.transfer()) {
+      start(left, TreeEditor.Mode.RESUME);
+      return;
+    }
+    if (left != null) {
+      notices.accept(
+          "An interrupted transfer was undone; "
+              + path
+              + "@"
+              + returnTo(left).name()
+              + " has what it left");
+      fs.snapshots().delete(directory, MARKER);
+    }
+    requireUnchanged(base, force);
+    start(
+        fs.snapshots()
+            .create(new TreeCommand.CreateSnapshot(directory, MARKER, header.transfer(), true, 0)),
+        TreeEditor.Mode.RECEIVE);
+  }
+
+  private void start(Snapshot frozen, TreeEditor.Mode mode) {
+    marker = frozen;
+    editor = new TreeEditor(fs, lock.posix(), world, frozen.root(), frozen.id(), mode);
+  }
+
+  /** Returns the safety snapshot. */
+  private Snapshot returnTo(Snapshot earlier) throws IOException {
+    Restorer restorer = new Restorer(fs, world, lock, earlier);
+    Snapshot safety = restorer.takeSafety();
+    restorer.restoreAll(safety);
+    return safety;
+  }
+
+  private void requireUnchanged(@Nullable Snapshot base, boolean force) throws IOException {
+    if (base == null) {
+      if (!fs.readdir(directory, "", 1).entries().isEmpty()) {
+        throw new AshlarException(
+            ErrorCode.NOT_EMPTY,
+            path
+                + " is not empty, and has no snapshot in common with the source: give a new or empty directory");
+      }
+      return;
+    }
+    try {
+      SnapshotDiff.compare(
+          fs,
+          base.root(),
+          directory,
+          change -> {
+            throw new Modified(change.path());
+          });
+    } catch (Modified e) {
+      if (!force) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT,
+            path
+                + " has changed since its snapshot '"
+                + base.name()
+                + "', for example "
+                + e.getMessage()
+                + ": see 'ashlar snapshot diff', and add --force to undo the changes",
+            e);
+      }
+      notices.accept(
+          "The changes since '"
+              + base.name()
+              + "' were undone; "
+              + path
+              + "@"
+              + returnTo(base).name()
+              + " has them");
+    }
+  }
+
+  @Override
+  public void accept(Change change) throws IOException {
+    if (editor == null) {
+      return;
+    }
+    lock.check();
+    editor.accept(change);
+    if (change instanceof Change.End) {
+      long replaced = Objects.requireNonNull(marker).id();
+      editor = null;
+      var _ =
+          fs.snapshots()
+              .create(
+                  new TreeCommand.CreateSnapshot(
+                      directory, header.name(), header.guid(), true, replaced));
+    }
+  }
+
+  @Override
+  public long delivered() {
+    return editor == null ? 0 : editor.delivered();
+  }
+
+  @Override
+  public void undo() {
+    if (editor == null) {
+      return;
+    }
+    editor.close();
+    try {
+      lock.check();
+      fs.snapshots().delete(directory, returnTo(Objects.requireNonNull(marker)).name());
+      fs.snapshots().delete(directory, MARKER);
+    } catch (IOException e) {
+      notices.accept(
+          path
+              + " has a part of the changes, which the next receive completes or undoes: "
+              + e.getMessage());
+    }
+  }
+
+  @Override
+  public void close() throws AshlarException {
+    if (editor != null) {
+      editor.close();
+    }
+    lock.close();
+  }
+}

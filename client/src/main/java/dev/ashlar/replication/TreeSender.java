@@ -1,0 +1,240 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns the difference between two states of a directory into {@link Change}s. Its work follows the
+ * change, and its memory only the number of new files with several names. For one transfer.
+ */
+@NullMarked
+final class TreeSender implements AutoCloseable {
+  /** The extended attribute that holds the policy of a directory. */
+  static final String POLICY = "ashlar.policy";
+
+  /** Files up to this size are read ahead, and are written in the background. */
+  static final int SMALL_BYTES = 256 << 10;
+
+  private final AshlarFileSystem fs;
+  private final ChangeSink sink;
+  private final @Nullable TreeEditor local;
+  private final OrderedTasks tasks;
+  private final Set<Long> linked = new HashSet<>();
+  private Locator inBase;
+  private Predicate<String> skipped = _ -> false;
+
+  /**
+   * @param local the sink again if it is in the same cluster, so that data is cloned and policies
+   *     are kept
+   */
+  TreeSender(AshlarFileSystem fs, World world, ChangeSink sink, @Nullable TreeEditor local) {
+    this.fs = fs;
+    this.sink = sink;
+    this.local = local;
+    tasks = new OrderedTasks(world);
+    inBase = new Locator(fs, 0);
+  }
+
+  /** Leaves out the objects at these base paths. */
+  void skip(Predicate<String> paths) {
+    skipped = paths;
+  }
+
+  /**
+   * @param from 0 for an empty directory
+   */
+  void sendTree(long from, long to) throws IOException {
+    inBase = new Locator(fs, from);
+    Attr root = fs.getattr(to);
+    if (from == 0) {
+      emit(new Change.Enter("/"));
+      sendBelow(new MasterReply.Entry("", root), false);
+    } else {
+      Locator inNew = new Locator(fs, to);
+      fs.snapshots().compare(from, to, true, entry -> detach(entry, inNew));
+      fs.snapshots().compare(from, to, true, this::attach);
+      fs.snapshots().compare(from, to, false, this::update);
+    }
+    tasks.drain();
+    sink.accept(new Change.End(metadata(root)));
+  }
+
+  /**
+   * Sends the replacement of one entry of the top directory.
+   *
+   * @param directories those that must be created for the entry, outermost first
+   */
+  void sendEntry(
+      @Nullable Attr before, List<MasterReply.Entry> directories, MasterReply.Entry entry)
+      throws IOException {
+    String path = "/" + (directories.isEmpty() ? entry : directories.getFirst()).name();
+    if (directories.isEmpty()
+        && before != null
+        && SnapshotIds.inode(before.inode()) == SnapshotIds.inode(entry.attr().inode())) {
+      sendObject(before, entry.attr(), metadata -> new Change.Update(path, metadata));
+    } else {
+      if (before != null) {
+        emit(new Change.Detach(path, false));
+      }
+      emit(new Change.Enter("/"));
+      for (MasterReply.Entry directory : directories) {
+        emit(new Change.Create(directory.name(), metadata(directory.attr()), 0));
+      }
+      add(entry);
+      for (MasterReply.Entry _ : directories) {
+        emit(new Change.Close());
+      }
+    }
+    tasks.drain();
+    sink.accept(new Change.End(null));
+  }
+
+  private void emit(Change change) throws IOException {
+    tasks.then(() -> sink.accept(change));
+  }
+
+  private void detach(TreeReply.Difference entry, Locator inNew) throws IOException {
+    Attr old = entry.before();
+    String path = Subtrees.child(entry.oldPath(), entry.name());
+    if (old != null && !skipped.test(path)) {
+      emit(new Change.Detach(path, old.isDirectory() || inNew.take(old) != null));
+    }
+  }
+
+  private void attach(TreeReply.Difference entry) throws IOException {
+    Attr added = entry.after();
+    if (added != null && !skipped.test(Subtrees.child(entry.oldPath(), entry.name()))) {
+      emit(new Change.Enter(entry.oldPath()));
+      add(new MasterReply.Entry(entry.name(), added));
+    }
+  }
+
+  private void add(MasterReply.Entry entry) throws IOException {
+    if (addOne(entry)) {
+      sendBelow(entry, true);
+    }
+  }
+
+  private void sendBelow(MasterReply.Entry top, boolean created) throws IOException {
+    Subtrees.walk(
+        fs,
+        0,
+        "/",
+        top,
+        new Subtrees.Visitor() {
+          @Override
+          public void page(List<MasterReply.Entry> entries) throws IOException {
+            inBase.prefetch(entries);
+          }
+
+          @Override
+          public boolean visit(long parent, String path, MasterReply.Entry entry)
+              throws IOException {
+            return addOne(entry);
+          }
+
+          @Override
+          public void leave(long parent, MasterReply.Entry directory) throws IOException {
+            if (created || parent != 0) {
+              emit(new Change.Close());
+            }
+          }
+        });
+  }
+
+  /** Returns whether the entry is a new directory, which stays open. */
+  private boolean addOne(MasterReply.Entry entry) throws IOException {
+    Attr attr = entry.attr();
+    TreeReply.Located known = inBase.take(attr);
+    long link = attr.isDirectory() || attr.links() < 2 ? 0 : SnapshotIds.inode(attr.inode());
+    if (known != null) {
+      emit(new Change.Attach(entry.name(), known.path()));
+    } else if (link != 0 && !linked.add(link)) {
+      emit(new Change.Link(entry.name(), link));
+    } else if (attr.isDirectory()) {
+      tasks.start(() -> {
+        Change create = new Change.Create(entry.name(), metadata(attr), 0);
+        return () -> sink.accept(create);
+      });
+      return true;
+    } else {
+      sendObject(null, attr, metadata -> new Change.Create(entry.name(), metadata, link));
+    }
+    return false;
+  }
+
+  private void update(TreeReply.Difference inode) throws IOException {
+    if (!inode.oldPath().equals("/") && !skipped.test(inode.oldPath())) {
+      sendObject(
+          inode.before(),
+          Objects.requireNonNull(inode.after()),
+          metadata -> new Change.Update(inode.oldPath(), metadata));
+    }
+  }
+
+  private void sendObject(
+      @Nullable Attr before, Attr attr, Function<Change.Metadata, Change> opening)
+      throws IOException {
+    boolean file = NodeType.of(attr) == NodeType.FILE;
+    boolean readAhead = file && local == null && attr.size() <= SMALL_BYTES;
+    tasks.start(() -> {
+      List<Change> records = new ArrayList<>(List.of(opening.apply(metadata(attr))));
+      if (readAhead) {
+        ContentSender.send(fs, before, attr, records::add);
+      }
+      return () -> {
+        for (Change record : records) {
+          sink.accept(record);
+        }
+        if (file && local != null) {
+          local.cloneContent(before, attr);
+        } else if (file && !readAhead) {
+          ContentSender.send(fs, before, attr, sink);
+        }
+        sink.accept(new Change.Close());
+      };
+    });
+  }
+
+  private Change.Metadata metadata(Attr attr) throws AshlarException {
+    List<CommitFiles.Xattr> xattrs = new ArrayList<>();
+    for (String name : fs.listxattrs(attr.inode())) {
+      if (local != null || !name.equals(POLICY)) {
+        xattrs.add(new CommitFiles.Xattr(name, fs.getxattr(attr.inode(), name)));
+      }
+    }
+    return new Change.Metadata(
+        NodeType.statMode(attr),
+        attr.uid(),
+        attr.gid(),
+        attr.modifiedNs(),
+        attr.size(),
+        NodeType.rdev(attr),
+        attr.type() == FileType.SYMLINK ? fs.readlink(attr.inode()) : "",
+        local == null || attr.isDirectory() ? "" : attr.policy(),
+        xattrs);
+  }
+
+  @Override
+  public void close() {
+    tasks.close();
+  }
+}
