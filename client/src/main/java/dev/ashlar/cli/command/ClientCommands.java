@@ -36,7 +36,10 @@ public final class ClientCommands {
                 new LockCommand(),
                 new WatchCommand(),
                 new DuCommand(),
-                new DfCommand())),
+                new DfCommand(),
+                new QuotaCommand())),
+        new Program.Section(
+            "Snapshots", List.of(new SnapshotCommand(), new SendCommand(), new ReceiveCommand())),
         new Program.Section(
             "State of a cluster",
             List.of(

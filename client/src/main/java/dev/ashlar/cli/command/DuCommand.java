@@ -13,6 +13,7 @@ import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -46,7 +47,8 @@ public final class DuCommand implements CliCommand {
   public String details() {
     return """
     Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
-    A file with several hard links counts once. Each clone counts in full.
+    A file with several hard links counts once. Each clone counts in full. With -s the masters
+        answer at once from their counters, in which such a file counts under its oldest name.
     """;
   }
 
@@ -111,7 +113,12 @@ public final class DuCommand implements CliCommand {
       Attr attr = files.resolve(Paths.normalize(path), Paths.meansDirectory(path)).attr();
       Start start = new Start(bytes, count, tasks.failures(), true);
       TreeWalk.Node root = TreeWalk.Node.root(path, attr);
-      if (attr.isDirectory()) {
+      TreeReply.Totals totals =
+          attr.isDirectory() && in.has("s") ? files.usage(attr.inode()).totals() : null;
+      if (totals != null) {
+        bytes += totals.bytes();
+        count += totals.files();
+      } else if (attr.isDirectory()) {
         TreeWalk.walk(files::listPresent, tasks, root, start, this);
       } else {
         entry(root, start);

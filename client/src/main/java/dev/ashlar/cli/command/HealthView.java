@@ -11,8 +11,10 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import dev.ashlar.protocol.message.RecoveryReply;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.time.Instant;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -23,18 +25,61 @@ import org.jspecify.annotations.Nullable;
  *
  * @param mayFail null if no leader reported it
  * @param volumes null until the leader has counted them
+ * @param protection null if no leader reported it
  */
 record HealthView(
     HealthReason.Severity verdict,
     List<HealthReason> reasons,
     @Nullable Tolerance mayFail,
-    HealthReport.@Nullable Provisioning volumes) {
+    HealthReport.@Nullable Provisioning volumes,
+    @Nullable Protection protection) {
+  /**
+   * The backups and snapshots. Sizes are before encoding.
+   *
+   * @param lastBackup the time of the newest metadata backup on the disks; null if there is none
+   * @param pinnedBytes deleted data that is kept for metadata backups
+   * @param snapshotBytes data that only directory snapshots have
+   */
+  record Protection(
+      @Nullable String lastBackup, long pinnedBytes, long snapshots, long snapshotBytes) {
+    static @Nullable Protection fetch(AshlarFileSystem fs) {
+      try {
+        RecoveryReply.Protection all = fs.admin().protection();
+        return new Protection(
+            all.backups().isEmpty()
+                ? null
+                : Instant.ofEpochSecond(all.backups().getFirst().info().timeMs() / 1000).toString(),
+            all.pinnedBytes(),
+            all.snapshots(),
+            all.snapshotBytes());
+      } catch (AshlarException e) {
+        return null; // the verdict matters more
+      }
+    }
+
+    void print(PrintStream out) {
+      if (lastBackup != null || pinnedBytes > 0) {
+        out.printf(
+            "backup      %s; %s of deleted data is pinned%n",
+            lastBackup == null ? "none on the disks" : "metadata of " + lastBackup,
+            Sizes.human(pinnedBytes));
+      }
+      if (snapshots > 0) {
+        out.printf("snapshots   %s, which hold %s%n", snapshots, Sizes.human(snapshotBytes));
+      }
+    }
+  }
+
   /** Asks the leader. A failure to get an answer is itself a verdict. */
   static HealthView fetch(AshlarFileSystem fs) {
     try {
       HealthReport report = fs.admin().health();
       return new HealthView(
-          report.verdict(), report.reasons(), report.tolerance(), report.volumes());
+          report.verdict(),
+          report.reasons(),
+          report.tolerance(),
+          report.volumes(),
+          Protection.fetch(fs));
     } catch (AshlarException e) {
       return e.code() == ErrorCode.UNSUPPORTED_VERSION ? ofOlderLeader(fs) : failed(e);
     }
@@ -88,7 +133,7 @@ record HealthView(
   }
 
   private static HealthView of(HealthReason reason) {
-    return new HealthView(reason.severity(), List.of(reason), null, null);
+    return new HealthView(reason.severity(), List.of(reason), null, null, null);
   }
 
   int exitCode() {
@@ -134,6 +179,9 @@ record HealthView(
           volumes.overcommittedBytes() == 0
               ? "not overcommitted"
               : "overcommitted by " + Sizes.human(volumes.overcommittedBytes()));
+    }
+    if (protection != null) {
+      protection.print(out);
     }
   }
 }

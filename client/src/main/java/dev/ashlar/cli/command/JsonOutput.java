@@ -8,12 +8,14 @@ import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
-/** The --json output that ls, stat and du share. */
+/** The --json output that the file commands share. */
 final class JsonOutput {
   private JsonOutput() {}
 
@@ -53,5 +55,24 @@ final class JsonOutput {
       fields.put("rdev", NodeType.rdev(attr));
     }
     return fields;
+  }
+
+  /** Prints items as a JSON array or, without --json, as a table. No items make no table. */
+  static <T> void printTable(
+      Invocation in,
+      List<T> items,
+      Function<T, Object> json,
+      List<String> head,
+      Function<T, List<String>> row)
+      throws IOException {
+    try (Json.ArrayWriter array = open(in)) {
+      if (array != null) {
+        for (T item : items) {
+          array.add(json.apply(item));
+        }
+      } else if (!items.isEmpty()) {
+        TextTable.print(in.terminal().out(), head, items.stream().map(row).toList());
+      }
+    }
   }
 }

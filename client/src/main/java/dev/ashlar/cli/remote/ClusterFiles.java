@@ -12,6 +12,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import java.util.Iterator;
 import java.util.List;
 
@@ -112,5 +113,10 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public FileReader reader(String path, boolean followLast) throws AshlarException {
     return fs.reader(path, followLast);
+  }
+
+  @Override
+  public TreeReply.TreeUsage usage(long directory) throws AshlarException {
+    return fs.quotas().usage(directory, true);
   }
 }

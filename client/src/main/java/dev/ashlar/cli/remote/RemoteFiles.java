@@ -9,6 +9,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.UncheckedIOException;
 import java.util.Iterator;
 import java.util.List;
@@ -99,5 +100,10 @@ public interface RemoteFiles extends RemoteNames {
   private AshlarException unsupported(String action) {
     return new AshlarException(
         ErrorCode.UNSUPPORTED_VERSION, getClass().getName() + " cannot " + action);
+  }
+
+  /** The totals of a tree and its quotas, if the masters keep them. */
+  default TreeReply.TreeUsage usage(long directory) throws AshlarException {
+    return new TreeReply.TreeUsage(null, List.of());
   }
 }

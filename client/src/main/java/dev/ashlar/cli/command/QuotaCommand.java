@@ -1,0 +1,184 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.SnapshotOperand;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.DirectoryQuotas;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.TreeReply;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.ToLongFunction;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar quota}: limits the size of directory trees. */
+@NullMarked
+public final class QuotaCommand extends ActionCommand {
+  private static final String NONE = "none";
+
+  private record Listed(
+      String directory, long bytes, @Nullable Long maxBytes, long files, @Nullable Long maxFiles) {}
+
+  @Override
+  public String name() {
+    return "quota";
+  }
+
+  @Override
+  public String summary() {
+    return "limit the bytes and files in a directory tree";
+  }
+
+  @Override
+  List<Action> actions() {
+    return List.of(
+        new Action("set DIR", QuotaCommand::set, "bytes", "files"),
+        new Action("list [DIR]", QuotaCommand::list, "json"),
+        new Action("rm DIR", QuotaCommand::remove));
+  }
+
+  @Override
+  public String details() {
+    return """
+    set DIR     set the limits that are given, and keep the other one
+    list [DIR]  list all quotas, or those that limit DIR, with their usage
+    rm DIR      remove both limits
+
+    Bytes are the data in files, without holes, redundancy and snapshots. Files include directories and
+    symbolic links. A change that exceeds a quota fails; a mount reports EDQUOT.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOption(JsonOutput.option())
+        .addOption(CommandOptions.value("bytes", "SIZE", "the most data, such as 100g, or 'none'"))
+        .addOption(CommandOptions.value("files", "N", "the most files, or 'none'"));
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of("bin/ashlar quota set /home/anna --bytes 100g --files 1000000");
+  }
+
+  private static void set(Invocation in, List<String> operands) throws UsageException, IOException {
+    String path = CommandOptions.remote(operands.getFirst());
+    if (!in.has("bytes") && !in.has("files")) {
+      throw new UsageException("Give --bytes SIZE, --files N or both");
+    }
+    long bytes = limit(in, "bytes", Sizes::parse, "a size such as 100g");
+    long files = limit(in, "files", Long::parseLong, "a whole number");
+    try (Connection connection = Connection.open(in)) {
+      long directory = SnapshotOperand.directory(connection.fs(), path);
+      Optional<TreeReply.Quota> old = own(connection.fs(), directory);
+      connection
+          .fs()
+          .quotas()
+          .set(
+              directory,
+              in.has("bytes") ? bytes : old.map(TreeReply.Quota::maxBytes).orElse(0L),
+              in.has("files") ? files : old.map(TreeReply.Quota::maxFiles).orElse(0L));
+      if (own(connection.fs(), directory)
+          .filter(q ->
+              (q.maxBytes() > 0 && q.used().allocatedBytes() > q.maxBytes())
+                  || (q.maxFiles() > 0 && q.used().inodes() > q.maxFiles()))
+          .isPresent()) {
+        in.terminal()
+            .err()
+            .println(
+                "ashlar quota: warning: "
+                    + Terminal.harmless(path)
+                    + " already exceeds its quota, and can only shrink");
+      }
+    }
+  }
+
+  /** Returns 0 for no limit. */
+  private static long limit(
+      Invocation in, String option, ToLongFunction<String> parser, String form)
+      throws UsageException {
+    String text = in.text(option, NONE).strip();
+    String problem =
+        "--"
+            + option
+            + " must be "
+            + form
+            + " above zero, or '"
+            + NONE
+            + "', but is '"
+            + text
+            + "'";
+    try {
+      if (text.equalsIgnoreCase(NONE)) {
+        return 0;
+      }
+      long limit = parser.applyAsLong(text);
+      if (limit <= 0) {
+        throw new UsageException(problem);
+      }
+      return limit;
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(problem, e);
+    }
+  }
+
+  private static Optional<TreeReply.Quota> own(AshlarFileSystem fs, long directory)
+      throws AshlarException {
+    return fs.quotas().usage(directory, false).quotas().stream()
+        .filter(quota -> quota.directory() == directory)
+        .findFirst();
+  }
+
+  private static void remove(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    String path = CommandOptions.remote(operands.getFirst());
+    try (Connection connection = Connection.open(in)) {
+      long directory = SnapshotOperand.directory(connection.fs(), path);
+      if (own(connection.fs(), directory).isEmpty()) {
+        throw new FailedException(path + " has no quota: see 'ashlar quota list'");
+      }
+      connection.fs().quotas().set(directory, 0, 0);
+    }
+  }
+
+  private static void list(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    try (Connection connection = Connection.open(in)) {
+      DirectoryQuotas quotas = connection.fs().quotas();
+      JsonOutput.printTable(
+          in,
+          operands.isEmpty()
+              ? quotas.list()
+              : quotas
+                  .usage(
+                      SnapshotOperand.directory(
+                          connection.fs(), CommandOptions.remote(operands.getFirst())),
+                      true)
+                  .quotas(),
+          q ->
+              new Listed(
+                  q.path(),
+                  q.used().allocatedBytes(),
+                  q.maxBytes() == 0 ? null : q.maxBytes(),
+                  q.used().inodes(),
+                  q.maxFiles() == 0 ? null : q.maxFiles()),
+          List.of("DIRECTORY", "BYTES", "LIMIT", "FILES", "LIMIT"),
+          q ->
+              List.of(
+                  in.terminal().printable(q.path()),
+                  Sizes.human(q.used().allocatedBytes()),
+                  q.maxBytes() == 0 ? NONE : Sizes.human(q.maxBytes()),
+                  Long.toString(q.used().inodes()),
+                  q.maxFiles() == 0 ? NONE : Long.toString(q.maxFiles())));
+    }
+  }
+}

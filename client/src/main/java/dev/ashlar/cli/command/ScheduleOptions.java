@@ -1,0 +1,39 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.time.Duration;
+import java.util.List;
+import org.apache.commons.cli.Option;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The options of a snapshot schedule, for a directory or a volume.
+ *
+ * @param everyMs 0 removes the schedule
+ */
+@NullMarked
+public record ScheduleOptions(long everyMs, int keep) {
+  private static final int DEFAULT_KEEP = 24;
+
+  public static List<Option> options() {
+    return List.of(
+        CommandOptions.value("every", "TIME", "take a snapshot at this interval"),
+        CommandOptions.value(
+            "keep", "N", "keep this many scheduled snapshots (default " + DEFAULT_KEEP + ")"),
+        CommandOptions.flag("off", "end the schedule; its snapshots stay"));
+  }
+
+  public static ScheduleOptions of(Invocation in) throws UsageException {
+    if (in.has("off") ? in.has("every") || in.has("keep") : !in.has("every")) {
+      throw new UsageException("Give either --every TIME [--keep N], or --off");
+    }
+    long everyMs = in.duration("every", Duration.ZERO).toMillis();
+    if (in.has("every") && everyMs < TreeCommand.SetSchedule.MIN_EVERY_MS) {
+      throw new UsageException("--every must be 1s or longer");
+    }
+    return new ScheduleOptions(
+        everyMs, in.integer("keep", DEFAULT_KEEP, 1, TreeCommand.SetSchedule.MAX_KEEP));
+  }
+}

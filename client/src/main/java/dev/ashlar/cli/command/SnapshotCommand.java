@@ -1,0 +1,262 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.Durations;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.SnapshotOperand;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.SnapshotDiff;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar snapshot}: manages the snapshots of directories. */
+@NullMarked
+public final class SnapshotCommand extends ActionCommand {
+  private record Listed(String directory, String name, String created, long heldBytes) {}
+
+  private record Changed(String change, String path, @Nullable String from, String type) {}
+
+  private record Scheduled(
+      @Nullable String directory, @Nullable String volume, long everySeconds, int keep) {}
+
+  @Override
+  public String name() {
+    return "snapshot";
+  }
+
+  @Override
+  public String summary() {
+    return "take, compare, restore and schedule snapshots of directories";
+  }
+
+  @Override
+  List<Action> actions() {
+    return List.of(
+        new Action("create DIR@NAME", SnapshotCommand::create),
+        new Action("rm DIR@NAME", SnapshotCommand::remove),
+        new Action("list [DIR]", SnapshotCommand::list, "json"),
+        new Action("diff DIR@OLD [NEW]", SnapshotCommand::diff, "json"),
+        new Action("restore DIR@NAME [PATH]", SnapshotCommand::restore),
+        new Action("schedule [DIR]", SnapshotCommand::schedule, "every", "keep", "off", "json"));
+  }
+
+  @Override
+  public String details() {
+    return """
+    create DIR@NAME          freeze the tree at once; read it under DIR/.snapshots/NAME
+    rm DIR@NAME              remove a snapshot; its space comes back in the background
+    list [DIR]               list the snapshots of DIR, or all, with the space that they hold
+    diff DIR@OLD [NEW]       list what was added, removed, changed and renamed until NEW, or until now
+    restore DIR@NAME [PATH]  return DIR, or PATH within it, to the snapshot, after taking a safety snapshot
+    schedule DIR             with --every and --keep, let the cluster take and remove snapshots; --off ends that
+    schedule                 list the schedules of directories and volumes
+    """;
+  }
+
+  @Override
+  public Options options() {
+    Options options = Connection.options().addOption(JsonOutput.option());
+    ScheduleOptions.options().forEach(options::addOption);
+    return options;
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of(
+        "bin/ashlar snapshot create /projects@monday",
+        "bin/ashlar snapshot restore /projects@monday src/main.c",
+        "bin/ashlar snapshot schedule /projects --every 1h --keep 24");
+  }
+
+  private static void create(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    SnapshotOperand snapshot = SnapshotOperand.parse(operands.getFirst());
+    try (Connection connection = Connection.open(in)) {
+      var _ =
+          connection
+              .fs()
+              .snapshots()
+              .create(SnapshotOperand.directory(connection.fs(), snapshot.path()), snapshot.name());
+    }
+  }
+
+  private static void remove(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    SnapshotOperand snapshot = SnapshotOperand.parse(operands.getFirst());
+    try (Connection connection = Connection.open(in)) {
+      connection
+          .fs()
+          .snapshots()
+          .delete(SnapshotOperand.directory(connection.fs(), snapshot.path()), snapshot.name());
+    }
+  }
+
+  private static void list(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    List<TreeReply.Snapshot> snapshots;
+    try (Connection connection = Connection.open(in)) {
+      snapshots =
+          connection
+              .fs()
+              .snapshots()
+              .list(
+                  operands.isEmpty()
+                      ? 0
+                      : SnapshotOperand.directory(
+                          connection.fs(), CommandOptions.remote(operands.getFirst())));
+    }
+    JsonOutput.printTable(
+        in,
+        snapshots,
+        snapshot ->
+            new Listed(
+                snapshot.path(),
+                snapshot.name(),
+                Instant.EPOCH.plusNanos(snapshot.createdNs()).toString(),
+                snapshot.heldBytes()),
+        List.of("SNAPSHOT", "CREATED", "HOLDS"),
+        snapshot ->
+            List.of(
+                in.terminal().printable(snapshot.path()) + "@" + snapshot.name(),
+                Times.minutes(snapshot.createdNs()),
+                Sizes.human(snapshot.heldBytes())));
+  }
+
+  private static void diff(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    SnapshotOperand old = SnapshotOperand.parse(operands.getFirst());
+    String newer =
+        operands.size() < 2 ? null : SnapshotOperand.sibling(old.path(), operands.getLast());
+    try (Connection connection = Connection.open(in)) {
+      AshlarFileSystem fs = connection.fs();
+      TreeReply.Snapshot from = old.get(fs);
+      long to =
+          newer == null ? from.directory() : fs.snapshots().get(from.directory(), newer).root();
+      try (Json.ArrayWriter json = JsonOutput.open(in)) {
+        SnapshotDiff.compare(
+            fs,
+            from.root(),
+            to,
+            item -> {
+              String before =
+                  item.from() == null ? null : Paths.normalize(old.path() + "/" + item.from());
+              Changed changed =
+                  new Changed(
+                      item.kind().name().toLowerCase(Locale.ROOT),
+                      Paths.normalize(old.path() + "/" + item.path()),
+                      before,
+                      item.type().name().toLowerCase(Locale.ROOT));
+              if (json != null) {
+                json.add(changed);
+              } else {
+                in.terminal()
+                    .out()
+                    .println(
+                        "%-8s %s"
+                            .formatted(
+                                changed.change(),
+                                in.terminal()
+                                    .printable(
+                                        (before == null ? "" : before + " -> ") + changed.path())));
+              }
+            });
+      }
+    }
+  }
+
+  private static void restore(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    SnapshotOperand snapshot = SnapshotOperand.parse(operands.getFirst());
+    List<String> part =
+        operands.size() < 2
+            ? List.of()
+            : namesBelow(snapshot.path(), CommandOptions.remote(operands.getLast()));
+    try (Connection connection = Connection.open(in)) {
+      Restorer.restore(
+          connection.fs(),
+          RealWorld.INSTANCE,
+          snapshot.get(connection.fs()),
+          part,
+          safety -> {
+            in.terminal()
+                .out()
+                .println(
+                    "The state before the restore is in "
+                        + in.terminal().printable(snapshot.path())
+                        + "@"
+                        + safety.name()
+                        + ".");
+            in.terminal().out().flush();
+          });
+    }
+  }
+
+  /** A path that starts with a slash is absolute; any other is relative to the directory. */
+  private static List<String> namesBelow(String directory, String path) throws UsageException {
+    String whole = Paths.normalize(path.startsWith("/") ? path : directory + "/" + path) + "/";
+    String prefix = directory.equals("/") ? directory : directory + "/";
+    if (!whole.startsWith(prefix)) {
+      throw new UsageException(
+          "'" + path + "' is outside of " + directory + ": give a path that is relative to it");
+    }
+    return Stream.of(whole.substring(prefix.length()).split("/", -1))
+        .filter(name -> !name.isEmpty())
+        .toList();
+  }
+
+  private static void schedule(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    if (operands.isEmpty() && !(in.has("every") || in.has("keep") || in.has("off"))) {
+      listSchedules(in);
+      return;
+    }
+    String path = CommandOptions.remote(in.operands(2, 2, "'schedule DIR'").getLast());
+    ScheduleOptions schedule = ScheduleOptions.of(in);
+    try (Connection connection = Connection.open(in)) {
+      connection
+          .fs()
+          .snapshots()
+          .schedule(
+              new TreeCommand.SetSchedule(
+                  SnapshotOperand.directory(connection.fs(), path),
+                  "",
+                  schedule.everyMs(),
+                  schedule.keep()));
+    }
+  }
+
+  private static void listSchedules(Invocation in) throws UsageException, IOException {
+    try (Connection connection = Connection.open(in)) {
+      JsonOutput.printTable(
+          in,
+          connection.fs().snapshots().schedules(),
+          s ->
+              new Scheduled(
+                  s.volume().isEmpty() ? s.path() : null,
+                  s.volume().isEmpty() ? null : s.volume(),
+                  s.everyMs() / 1000,
+                  s.keep()),
+          List.of("OF", "EVERY", "KEEP"),
+          s ->
+              List.of(
+                  s.volume().isEmpty() ? in.terminal().printable(s.path()) : "volume " + s.volume(),
+                  Durations.exact(Duration.ofMillis(s.everyMs())),
+                  Integer.toString(s.keep())));
+    }
+  }
+}
