@@ -110,6 +110,10 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     change(() -> volume.resize(size));
   }
 
+  void skipLogTo(long offset) throws AshlarException {
+    change(() -> volume.skipLogTo(offset));
+  }
+
   private void change(Action action) throws AshlarException {
     if (writing != null) {
       writing.maintenance.noteWrite();

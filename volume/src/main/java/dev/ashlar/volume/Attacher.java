@@ -68,6 +68,7 @@ final class Attacher {
    * after a wait.
    */
   LeasedLog lease(VolumeName name, Duration wait) throws AshlarException {
+    Volumes.requireKind(name, false);
     ClientRegistry registry = new ClientRegistry(catalog);
     return await(
         name,
@@ -83,13 +84,18 @@ final class Attacher {
    * to expire.
    */
   LeasedLog takeOver(VolumeName name) throws AshlarException {
+    Volumes.requireKind(name, false);
+    return takeOverLog(name);
+  }
+
+  /** The same for any log, such as that of a snapshot that is being received. */
+  LeasedLog takeOverLog(VolumeName name) throws AshlarException {
     return await(name, TAKEOVER_WAIT, () -> tryLease(name));
   }
 
   private LeasedLog await(
       VolumeName name, Duration wait, Retry.Attempt<Optional<LeasedLog>> attempt)
       throws AshlarException {
-    Volumes.requireKind(name, false);
     Deadline deadline = new Deadline(world, wait);
     do {
       Optional<LeasedLog> log = attempt.run();

@@ -3,10 +3,13 @@ package dev.ashlar.volume;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /** The directory of volume logs, and the extended attributes on them. */
 final class Catalog {
@@ -25,6 +29,9 @@ final class Catalog {
 
   /** The name of the snapshot that a clone was made from. */
   static final String ORIGIN = "system.volume.origin";
+
+  /** The identity of a received snapshot; see {@link VolumeReplica}. */
+  static final String GUID = "system.volume.guid";
 
   /** A size that the current writer is asked to grow the volume to. */
   static final String GROW_TO = "system.volume.grow-to";
@@ -57,8 +64,27 @@ final class Catalog {
     return resolve(DIRECTORY + "/" + name);
   }
 
+  /** Like {@link #find}, but a snapshot may also be one of a directory above the logs. */
+  private Optional<Attr> findAnywhere(VolumeName name) throws AshlarException {
+    Optional<Attr> found = find(name);
+    String snapshot = "/" + SnapshotIds.DIRECTORY + "/" + name.snapshot();
+    for (String directory :
+        name.isSnapshot()
+            ? List.of(DIRECTORY + snapshot, snapshot + DIRECTORY)
+            : List.<String>of()) {
+      try {
+        found = found.isPresent() ? found : resolve(directory + "/" + name.volume());
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.PERMISSION) {
+          throw e;
+        }
+      }
+    }
+    return found;
+  }
+
   Attr get(VolumeName name) throws AshlarException {
-    return find(name)
+    return findAnywhere(name)
         .orElseThrow(() ->
             new AshlarException(
                 ErrorCode.NOT_FOUND,
@@ -113,7 +139,12 @@ final class Catalog {
   /** How much of a volume's log existed when its newest snapshot, or its origin, was taken. */
   long sharedLogBytes(VolumeName name, long inode) throws AshlarException {
     long shared = snapshots(name).stream().mapToLong(entry -> entry.attr().size()).max().orElse(0);
-    return shared > 0 ? shared : originLogBytes(inode);
+    return Math.max(frozenLogBytes(inode), shared > 0 ? shared : originLogBytes(inode));
+  }
+
+  /** How much of a log the newest snapshot of a directory above it has. */
+  long frozenLogBytes(long inode) throws AshlarException {
+    return fs.snapshots().newestFrozen(inode).map(Attr::size).orElse(0L);
   }
 
   /** The length of the log of a clone's origin, or 0 if there is none any more. */
@@ -124,7 +155,7 @@ final class Catalog {
     }
     if (!hidden.contains(origin.get())) {
       try {
-        return find(origin.get()).map(Attr::size).orElse(0L);
+        return findAnywhere(origin.get()).map(Attr::size).orElse(0L);
       } catch (AshlarException e) {
         if (e.code() != ErrorCode.PERMISSION) {
           throw e;
@@ -153,6 +184,24 @@ final class Catalog {
 
   String temporaryName(VolumeName name) {
     return VolumeFiles.temporaryPrefix(name.volume()) + newToken();
+  }
+
+  /** Gives the snapshot schedule of a volume, if it has one, to another volume or to none. */
+  void moveSchedule(VolumeName from, @Nullable VolumeName to) throws AshlarException {
+    for (TreeReply.Schedule schedule : fs.snapshots().schedules()) {
+      if (schedule.volume().equals(from.volume())) {
+        if (to != null) {
+          fs.snapshots()
+              .schedule(
+                  new TreeCommand.SetSchedule(
+                      schedule.directory(), to.volume(), schedule.everyMs(), schedule.keep()));
+        }
+        fs.snapshots()
+            .schedule(
+                new TreeCommand.SetSchedule(
+                    schedule.directory(), from.volume(), 0, schedule.keep()));
+      }
+    }
   }
 
   /** Removes the logs of imports and rollbacks that were killed. */

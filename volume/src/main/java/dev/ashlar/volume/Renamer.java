@@ -81,6 +81,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
         move(snapshot.name(), name + snapshot.name().substring(former.toString().length()));
       }
       updateOrigins(former, name);
+      catalog.moveSchedule(former, name);
     }
     catalog.removeAttribute(inode, RENAMED_FROM);
   }

@@ -108,6 +108,9 @@ final class VolumeCensus {
       }
       entry.sharedBytes =
           sharedBytes.getOrDefault(entry.name.volume(), sharedBytes.getOrDefault(entry.origin, 0L));
+      if (entry.garbageBytes > 0 && entry.isSettled()) {
+        entry.sharedBytes = Math.max(entry.sharedBytes, catalog.frozenLogBytes(entry.file.inode()));
+      }
     }
   }
 

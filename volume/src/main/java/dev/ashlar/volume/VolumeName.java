@@ -2,11 +2,9 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import java.nio.charset.StandardCharsets;
-import java.util.Objects;
+import dev.ashlar.protocol.SnapshotNames;
+import java.util.Arrays;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * The name of a volume, {@code NAME}, or of one of its snapshots, {@code NAME@SNAP}.
@@ -14,9 +12,6 @@ import java.util.regex.Pattern;
  * @param snapshot empty for the volume itself
  */
 public record VolumeName(String volume, String snapshot) {
-  private static final int MAX_PART_BYTES = 120;
-  private static final String PART = "([\\p{L}\\p{N}_][\\p{L}\\p{M}\\p{N}_.:+-]*)";
-  private static final Pattern SYNTAX = Pattern.compile(PART + "(?:@" + PART + ")?");
 
   public static VolumeName parse(String text) throws AshlarException {
     return tryParse(text)
@@ -25,24 +20,15 @@ public record VolumeName(String volume, String snapshot) {
                 ErrorCode.INVALID,
                 "'"
                     + text
-                    + "' is not a valid NAME or NAME@SNAP: each part starts with a letter, digit or _,"
-                    + " may also contain . : + -, and has at most "
-                    + MAX_PART_BYTES
-                    + " bytes"));
+                    + "' is not a valid NAME or NAME@SNAP: each part "
+                    + SnapshotNames.RULE));
   }
 
   static Optional<VolumeName> tryParse(String text) {
-    Matcher match = SYNTAX.matcher(text);
-    if (!match.matches()) {
-      return Optional.empty();
-    }
-    return Optional.of(
-            new VolumeName(match.group(1), Objects.requireNonNullElse(match.group(2), "")))
-        .filter(name -> fits(name.volume) && fits(name.snapshot));
-  }
-
-  private static boolean fits(String part) {
-    return part.getBytes(StandardCharsets.UTF_8).length <= MAX_PART_BYTES;
+    String[] parts = text.split("@", 2);
+    return Arrays.stream(parts).allMatch(SnapshotNames::isValid)
+        ? Optional.of(new VolumeName(parts[0], parts.length == 1 ? "" : parts[1]))
+        : Optional.empty();
   }
 
   public boolean isSnapshot() {

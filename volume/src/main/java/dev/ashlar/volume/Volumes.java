@@ -6,8 +6,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.Replica;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
@@ -17,9 +20,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -110,7 +115,7 @@ public final class Volumes {
     requireSupport();
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
-    try (Unfinished file = new Unfinished(name)) {
+    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
       LeasedLog log = attacher.leaseNew(name, inode);
       try (AttachedVolume volume = attacher.serve(name, log, () -> DEFAULT_MEMORY_BYTES, true)) {
@@ -230,7 +235,12 @@ public final class Volumes {
   public void remove(VolumeName name) throws AshlarException {
     catalog.removeAbandoned();
     if (name.isSnapshot()) {
-      var _ = catalog.get(name);
+      if (SnapshotIds.isFrozen(catalog.get(name).inode())) {
+        throw new AshlarException(
+            ErrorCode.INVALID,
+            name.title()
+                + " is part of the snapshot of a directory; see 'ashlar snapshot list' and 'ashlar snapshot rm'");
+      }
       fs.unlink(catalog.directory(), name.toString());
       return;
     }
@@ -244,6 +254,7 @@ public final class Volumes {
                 + snapshots.getFirst().name()
                 + "'");
       }
+      catalog.moveSchedule(name, null);
       fs.unlink(catalog.directory(), name.toString());
     }
   }
@@ -258,6 +269,40 @@ public final class Volumes {
     requireKind(snapshot, true);
     catalog.requireAbsent(snapshot);
     var _ = cloneLog(snapshot.withoutSnapshot(), snapshot.toString());
+  }
+
+  /**
+   * Lets the cluster take and remove snapshots of a volume. Needs feature level 4.
+   *
+   * @param every zero ends the schedule
+   */
+  public void schedule(VolumeName name, Duration every, int keep) throws AshlarException {
+    requireKind(name, false);
+    if (!every.isZero()) {
+      var _ = catalog.get(name);
+    }
+    fs.snapshots()
+        .schedule(
+            new TreeCommand.SetSchedule(
+                catalog.directory(), name.volume(), every.toMillis(), keep));
+  }
+
+  /**
+   * Compares two snapshots, or volumes as of their last commits.
+   *
+   * @param before null stands for an empty volume
+   */
+  public VolumeDiff diff(@Nullable VolumeName before, VolumeName after) throws AshlarException {
+    return new VolumeDiff(catalog, ioTimeout, before, after);
+  }
+
+  /**
+   * A volume, which need not exist yet, as one side of a replication.
+   *
+   * @param notices receives messages for the user
+   */
+  public Replica replica(VolumeName name, Consumer<String> notices) {
+    return new VolumeReplica(this, catalog, name, notices);
   }
 
   /** Creates a writable volume that shares the data of a snapshot. */
@@ -278,7 +323,7 @@ public final class Volumes {
     var _ = catalog.get(snapshot);
     VolumeName name = snapshot.withoutSnapshot();
     try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
-        Unfinished file = new Unfinished(name);
+        UnfinishedLog file = new UnfinishedLog(catalog, name);
         LeasedLog log = attacher.leaseNew(name, cloneLog(snapshot, file.name))) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       Volume.open(log, VolumeConfig.standard(world, 0, () -> DEFAULT_MEMORY_BYTES, () -> {}))
@@ -324,7 +369,7 @@ public final class Volumes {
       long reserve = catalog.gauge.reserveBytes(Policy.parse(source.reader().attr().policy()));
       VolumeConfig config =
           VolumeConfig.standard(world, reserve, () -> DEFAULT_MEMORY_BYTES, () -> {});
-      try (Unfinished file = new Unfinished(name);
+      try (UnfinishedLog file = new UnfinishedLog(catalog, name);
           LeasedLog copy = attacher.leaseNew(name, cloneLog(name, file.name))) {
         Salvage.Report report = Salvage.repair(source, copy, suspect, config, keepLaterWrites);
         for (String attribute : List.of(Catalog.ORIGIN, Catalog.ORIGIN_BYTES)) {
@@ -341,7 +386,7 @@ public final class Volumes {
     }
   }
 
-  private long cloneLog(VolumeName source, String target) throws AshlarException {
+  long cloneLog(VolumeName source, String target) throws AshlarException {
     StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
     return fs.cloneFile(identity(source), catalog.directory(), target, options).inode();
   }
@@ -356,31 +401,6 @@ public final class Volumes {
               + ", but got '"
               + name
               + "'");
-    }
-  }
-
-  /** A temporary name for a log, removed unless the log is published. */
-  private final class Unfinished implements AutoCloseable {
-    private final String name;
-    private final long directory;
-    private boolean published;
-
-    Unfinished(VolumeName volume) throws AshlarException {
-      name = catalog.temporaryName(volume);
-      catalog.removeAbandoned();
-      directory = catalog.directory();
-    }
-
-    void publish(VolumeName target, boolean replace) throws AshlarException {
-      fs.rename(directory, name, directory, target.toString(), !replace, false);
-      published = true;
-    }
-
-    @Override
-    public void close() throws AshlarException {
-      if (!published) {
-        fs.unlink(directory, name);
-      }
     }
   }
 }

@@ -74,7 +74,7 @@ public final class VolumeCommand implements CliCommand {
    * @param extraActions actions that need other modules
    */
   public VolumeCommand(List<VolumeAction> extraActions) {
-    actions = Stream.concat(ACTIONS.stream(), extraActions.stream()).toList();
+    actions = Stream.of(ACTIONS, SnapshotActions.ALL, extraActions).flatMap(List::stream).toList();
   }
 
   private static void detach(VolumeCall call) throws UsageException, IOException {

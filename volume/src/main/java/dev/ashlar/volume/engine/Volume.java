@@ -440,6 +440,10 @@ public final class Volume implements BlockDevice {
     return state.locked(state.map::memoryBytes);
   }
 
+  VolumeState state() {
+    return state;
+  }
+
   private WritePath writable() throws AshlarException {
     if (writePath == null) {
       throw new AshlarException(ErrorCode.PERMISSION, "The volume is attached read-only");

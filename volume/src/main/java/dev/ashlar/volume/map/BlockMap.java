@@ -120,6 +120,28 @@ public final class BlockMap {
     return seek(block, 0);
   }
 
+  /**
+   * A page and the blocks that it covers.
+   *
+   * @param position where the log has its content; negative if it does not
+   */
+  public record StoredPage(long position, long endBlock) {}
+
+  /** The number of levels below the root. */
+  public int height() {
+    return root.level;
+  }
+
+  /** The page of a level below the root that covers a block. Only its ancestors are read. */
+  public StoredPage storedPage(long block, int level) throws AshlarException {
+    Cursor parent = seek(block, level + 1);
+    int row = parent.page.floor(block);
+    Page cached = parent.page.children[row];
+    return new StoredPage(
+        cached == null ? parent.page.positions[row] : cached.storedAt,
+        row + 1 < parent.page.size ? parent.page.keys[row + 1] : parent.pageEnd);
+  }
+
   /** Maps any number of blocks to consecutive positions, or to {@link Extent#UNMAPPED}. */
   public void assign(long block, int count, long position) throws AshlarException {
     for (int done = 0; done < count; ) {

@@ -1,6 +1,8 @@
 package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.net.SocketAddress;
@@ -46,6 +48,16 @@ public interface Exports {
   /** Like {@link #open(String, boolean)}, with a description of the client for operators. */
   default Use open(String name, boolean readOnly, String client) throws AshlarException {
     return open(name, readOnly);
+  }
+
+  /** The snapshots against which {@link #changes} can compare an export. */
+  default List<String> bitmaps(String name) throws AshlarException {
+    return List.of();
+  }
+
+  /** Opens the changes of an export since another snapshot of its volume. */
+  default VolumeDiff changes(String name, String since) throws AshlarException {
+    throw new AshlarException(ErrorCode.NOT_FOUND, "This export has no dirty bitmaps");
   }
 
   /** Called once the server has bound its address, before any client connects. */

@@ -10,6 +10,8 @@ import java.net.ProtocolException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +22,11 @@ final class Handshake implements AutoCloseable {
   private static final int EXPORT_NAME_PADDING = 124;
 
   /** The outcome of a successful negotiation. */
-  record Session(String name, Exports.Use use, boolean structuredReplies, boolean blockStatus) {
+  record Session(
+      String name,
+      Exports.Use use,
+      boolean structuredReplies,
+      List<MetaContexts.Context> contexts) {
     BlockDevice device() {
       return use.device();
     }
@@ -36,7 +42,7 @@ final class Handshake implements AutoCloseable {
 
   private int option;
   private boolean structuredReplies;
-  private @Nullable String allocationContextExport;
+  private final MetaContexts contexts = new MetaContexts();
   private @Nullable Session session;
   private Runnable release = () -> {};
 
@@ -182,38 +188,42 @@ final class Handshake implements AutoCloseable {
   private void metaContext(ByteBuffer data) throws IOException {
     boolean listing = option == Nbd.OPT_LIST_META_CONTEXT;
     if (!listing) {
-      allocationContextExport = null;
+      contexts.clear();
       if (!structuredReplies) {
         refuse(Nbd.REP_ERR_INVALID, "Negotiate structured replies first");
         return;
       }
     }
     String name = string(data);
-    long queries = Integer.toUnsignedLong(data.getInt());
-    boolean matched = listing && queries == 0;
-    for (long i = 0; i < queries; i++) {
-      String query = string(data);
-      matched |= query.equals(Nbd.ALLOCATION_CONTEXT) || (listing && query.equals("base:"));
+    List<String> queries = new ArrayList<>();
+    for (long left = Integer.toUnsignedLong(data.getInt()); left > 0; left--) {
+      queries.add(string(data));
     }
     requireRemaining(data, 0);
-    if (matched) {
-      byte[] context = Nbd.ALLOCATION_CONTEXT.getBytes(StandardCharsets.UTF_8);
+    int id = Nbd.ALLOCATION_CONTEXT_ID;
+    for (String matched :
+        listing
+            ? MetaContexts.list(exports, name, queries)
+            : contexts.select(exports, name, queries)) {
+      byte[] context = matched.getBytes(StandardCharsets.UTF_8);
       reply(
           Nbd.REP_META_CONTEXT,
-          ByteBuffer.allocate(4 + context.length)
-              .putInt(listing ? 0 : Nbd.ALLOCATION_CONTEXT_ID)
-              .put(context));
-      if (!listing) {
-        allocationContextExport = name;
-      }
+          ByteBuffer.allocate(4 + context.length).putInt(listing ? 0 : id++).put(context));
     }
     acknowledge();
   }
 
   private Exports.Description open(String name) throws AshlarException {
     Exports.Use use = exports.open(name, false, client);
+    try {
+      session =
+          new Session(name, use, structuredReplies, contexts.open(exports, name, use.device()));
+    } catch (AshlarException | RuntimeException e) {
+      contexts.close();
+      use.release().run();
+      throw e;
+    }
     release = use.release();
-    session = new Session(name, use, structuredReplies, name.equals(allocationContextExport));
     return new Exports.Description(use.device().size(), use.device().isReadOnly());
   }
 
@@ -268,6 +278,7 @@ final class Handshake implements AutoCloseable {
 
   @Override
   public void close() {
+    contexts.close();
     release.run();
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.VolumeDiff;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
@@ -36,6 +37,17 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
   public Use open(String name, boolean readOnly, String address) throws AshlarException {
     check(name);
     return all.open(name, readOnly || client.readOnly(), client.name() + " at " + address);
+  }
+
+  @Override
+  public List<String> bitmaps(String name) throws AshlarException {
+    return permits(name) ? all.bitmaps(name) : List.of();
+  }
+
+  @Override
+  public VolumeDiff changes(String name, String since) throws AshlarException {
+    check(name);
+    return all.changes(name, since);
   }
 
   private boolean permits(String export) {

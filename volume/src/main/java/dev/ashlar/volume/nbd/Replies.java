@@ -19,9 +19,9 @@ record Replies(boolean structured) {
   }
 
   /** The header of a list of block status descriptors. */
-  ByteBuffer blockStatus(Request request, int descriptorBytes) {
-    return chunk(request, true, Nbd.REPLY_TYPE_BLOCK_STATUS, 4, descriptorBytes)
-        .putInt(Nbd.ALLOCATION_CONTEXT_ID)
+  ByteBuffer blockStatus(Request request, int context, boolean last, int descriptorBytes) {
+    return chunk(request, last, Nbd.REPLY_TYPE_BLOCK_STATUS, 4, descriptorBytes)
+        .putInt(context)
         .flip();
   }
 

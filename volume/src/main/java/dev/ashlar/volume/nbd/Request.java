@@ -75,7 +75,7 @@ record Request(int flags, int type, long cookie, long offset, long length) {
     if (modifies() && session.device().isReadOnly()) {
       return new Failure(Nbd.EPERM, "The export is read-only");
     }
-    if (type == Nbd.CMD_BLOCK_STATUS && !session.blockStatus()) {
+    if (type == Nbd.CMD_BLOCK_STATUS && session.contexts().isEmpty()) {
       return new Failure(Nbd.EINVAL, "Negotiate " + Nbd.ALLOCATION_CONTEXT + " first");
     }
     if (has(Nbd.CMD_FLAG_NO_HOLE) && has(Nbd.CMD_FLAG_FAST_ZERO)) {

@@ -265,19 +265,26 @@ final class Transmission {
   }
 
   private ByteBuffer[] blockStatus(Request request) throws AshlarException {
-    ByteBuffer descriptors =
-        ByteBuffer.allocate(8 * (request.has(Nbd.CMD_FLAG_REQ_ONE) ? 1 : MAX_STATUS_DESCRIPTORS));
-    for (long done = 0; done < request.length() && descriptors.hasRemaining(); ) {
-      BlockDevice.Allocation run =
-          device.allocation(request.offset() + done, request.length() - done);
-      descriptors
-          .putInt((int) run.length())
-          .putInt(run.allocated() ? 0 : Nbd.STATE_HOLE | Nbd.STATE_ZERO);
-      done += run.length();
+    List<MetaContexts.Context> contexts = session.contexts();
+    ByteBuffer[] reply = new ByteBuffer[2 * contexts.size()];
+    for (int i = 0; i < contexts.size(); i++) {
+      ByteBuffer descriptors =
+          ByteBuffer.allocate(8 * (request.has(Nbd.CMD_FLAG_REQ_ONE) ? 1 : MAX_STATUS_DESCRIPTORS));
+      for (long done = 0; done < request.length() && descriptors.hasRemaining(); ) {
+        MetaContexts.Status run =
+            contexts.get(i).at(request.offset() + done, request.length() - done);
+        descriptors.putInt((int) run.length()).putInt(run.flags());
+        done += run.length();
+      }
+      reply[2 * i] =
+          replies.blockStatus(
+              request,
+              Nbd.ALLOCATION_CONTEXT_ID + i,
+              i == contexts.size() - 1,
+              descriptors.position());
+      reply[2 * i + 1] = descriptors.flip();
     }
-    return new ByteBuffer[] {
-      replies.blockStatus(request, descriptors.position()), descriptors.flip()
-    };
+    return reply;
   }
 
   /** Serves a read or write piece by piece, on the thread that receives. */

@@ -3,6 +3,7 @@ package dev.ashlar.volume.nbd;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.VolumeConnection;
+import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -49,6 +50,24 @@ public final class VolumeExports implements Exports {
     VolumeConnection connection = host.connect(name, readOnlyClient || isReadOnly(name), client);
     return new Use(
         connection.device(), connection::close, connection.revoked(), connection::beforeChange);
+  }
+
+  /** A volume has none, because it may change while a client reads the bitmap. */
+  @Override
+  public List<String> bitmaps(String export) throws AshlarException {
+    String prefix = export.substring(0, export.indexOf('@') + 1);
+    return prefix.isEmpty()
+        ? List.of()
+        : names().stream()
+            .filter(name -> name.startsWith(prefix))
+            .map(name -> name.substring(prefix.length()))
+            .toList();
+  }
+
+  @Override
+  public VolumeDiff changes(String export, String since) throws AshlarException {
+    VolumeName name = parse(export);
+    return volumes.diff(new VolumeName(name.volume(), since), name);
   }
 
   @Override

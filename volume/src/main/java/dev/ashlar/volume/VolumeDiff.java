@@ -1,0 +1,120 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.ChangedRanges;
+import dev.ashlar.volume.engine.MapComparison;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The ranges in which two states of a volume may differ, found without reading data. Thread-safe.
+ */
+@NullMarked
+public final class VolumeDiff implements AutoCloseable {
+  private static final long MEMORY_BYTES = 32L << 20;
+
+  private final Catalog catalog;
+  private final Duration ioTimeout;
+  private final List<PinnedLog> logs = new ArrayList<>();
+  private final MapComparison maps;
+
+  VolumeDiff(Catalog catalog, Duration ioTimeout, @Nullable VolumeName before, VolumeName after)
+      throws AshlarException {
+    this.catalog = catalog;
+    this.ioTimeout = ioTimeout;
+    try {
+      maps =
+          new MapComparison(
+              before == null ? null : open(before),
+              open(after),
+              before == null ? 0 : commonBytes());
+    } catch (AshlarException | RuntimeException e) {
+      logs.forEach(PinnedLog::close);
+      throw e;
+    }
+  }
+
+  private Volume open(VolumeName name) throws AshlarException {
+    PinnedLog log = new PinnedLog(catalog, catalog.get(name).inode());
+    logs.add(log);
+    log.checkEnd();
+    return retry(() ->
+        Volume.openReadOnly(
+            log, VolumeConfig.standard(catalog.world, 0, () -> MEMORY_BYTES, () -> {})));
+  }
+
+  /** Clones reuse the positions after their fork. */
+  private long commonBytes() throws AshlarException {
+    ChangedRanges ranges =
+        new ChangedRanges(
+            catalog.fs, logs.getFirst().reader().attr(), logs.getLast().reader().attr());
+    long limit = Math.min(logs.getFirst().size(), logs.getLast().size());
+    for (ChangedRanges.Range range = ranges.next();
+        range != null && range.offset() < limit;
+        range = ranges.next()) {
+      if (range.hadData() && range.hasData()) {
+        return range.offset();
+      }
+    }
+    return limit;
+  }
+
+  private <T> T retry(Retry.Attempt<T> attempt) throws AshlarException {
+    return new Retry(catalog.world, ioTimeout).call(attempt);
+  }
+
+  /** The size of the later state. */
+  public long size() {
+    return maps.after().size();
+  }
+
+  /** The run that starts at an offset, cut to a positive length within the {@link #size}. */
+  public MapComparison.Run run(long offset, long length) throws AshlarException {
+    return retry(() -> maps.run(offset, length));
+  }
+
+  /** Reads from the later state. */
+  byte[] read(long offset, int length) throws AshlarException {
+    return read(maps.after(), offset, length);
+  }
+
+  private byte[] read(Volume volume, long offset, int length) throws AshlarException {
+    ByteBuffer data = ByteBuffer.allocate(length);
+    return retry(() -> {
+      volume.read(offset, data);
+      return data.array();
+    });
+  }
+
+  /** Whether both states have the same content. Reads the ranges that may differ. */
+  boolean isEmpty() throws AshlarException {
+    Volume before = maps.before();
+    if (before == null || before.size() != size()) {
+      return false;
+    }
+    for (long at = 0; at < size(); ) {
+      MapComparison.Run run = run(at, size() - at);
+      for (long done = 0; run.changed() && done < run.length(); done += Change.MAX_DATA_BYTES) {
+        int length = (int) Math.min(Change.MAX_DATA_BYTES, run.length() - done);
+        if (!Arrays.equals(read(before, at + done, length), read(at + done, length))) {
+          return false;
+        }
+      }
+      at += run.length();
+    }
+    return true;
+  }
+
+  @Override
+  public void close() {
+    logs.forEach(PinnedLog::close);
+  }
+}

@@ -1,0 +1,299 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.TreeReceiver;
+import dev.ashlar.volume.engine.Volume;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives one snapshot of a volume into a clone of its base, which has the name of a marker
+ * snapshot. At the end, a clone of that replaces the volume, and the marker gets the name of the
+ * snapshot. Until then the volume is unchanged.
+ */
+@NullMarked
+final class VolumeReceiver implements Replica.Receiver {
+  /** On the marker: the transfer, and the offset below which all of it is durable. */
+  private static final String POSITION = "system.volume.received";
+
+  private static final long SAVE_EVERY_BYTES = 64L << 20;
+
+  record Position(long transfer, long offset) {}
+
+  private final VolumeReplica replica;
+  private final Catalog catalog;
+  private final Attacher attacher;
+  private final VolumeName name;
+  private final VolumeName marker;
+  private final Change.Header header;
+
+  /** The lease of the volume, if that exists. */
+  private @Nullable LeasedLog old;
+
+  /** The open marker. Null if the snapshot is already there. */
+  private @Nullable AttachedVolume work;
+
+  private long inode;
+  private long delivered;
+  private long end;
+  private long unsavedBytes;
+
+  private VolumeReceiver(VolumeReplica replica, Change.Header header) {
+    this.replica = replica;
+    this.header = header;
+    catalog = replica.catalog();
+    attacher = replica.volumes().attacher();
+    name = replica.name();
+    marker = replica.at(TreeReceiver.MARKER);
+  }
+
+  static VolumeReceiver begin(VolumeReplica replica, Change.Header header, boolean force)
+      throws IOException {
+    VolumeReceiver receiver = new VolumeReceiver(replica, header);
+    try {
+      receiver.prepare(force);
+      return receiver;
+    } catch (IOException | RuntimeException e) {
+      receiver.close();
+      throw e;
+    }
+  }
+
+  /** How far an interrupted transfer has come. */
+  static Optional<Position> position(VolumeReplica replica) throws AshlarException {
+    Optional<Attr> marker = replica.catalog().find(replica.at(TreeReceiver.MARKER));
+    return (marker.isEmpty()
+            ? Optional.<String>empty()
+            : replica.catalog().attribute(marker.get().inode(), POSITION))
+        .map(text -> text.split(" ", -1))
+        .map(parts -> new Position(Long.parseLong(parts[0]), Long.parseLong(parts[1])));
+  }
+
+  private void prepare(boolean force) throws IOException {
+    if (header.volumeBytes() == 0) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "This is the stream of a directory; use 'ashlar receive'");
+    }
+    Volume.checkSize(header.volumeBytes());
+    replica.volumes().requireSupport();
+    List<Replica.Point> snapshots = replica.snapshots();
+    VolumeName target = replica.at(header.name());
+    if (snapshots.stream()
+        .anyMatch(point -> point.name().equals(header.name()) && point.guid() == header.guid())) {
+      replica.notices().accept(target + " was received before");
+      return;
+    }
+    if (target.equals(marker) || catalog.find(target).isPresent()) {
+      throw new AshlarException(
+          ErrorCode.EXISTS,
+          target.title()
+              + " exists and is another snapshot than the one that is sent; remove it first");
+    }
+    VolumeName base =
+        header.base().isEmpty()
+            ? null
+            : snapshots.stream()
+                .filter(point -> point.guid() == header.baseGuid())
+                .findFirst()
+                .map(point -> replica.at(point.name()))
+                .orElseThrow(() ->
+                    new AshlarException(
+                        ErrorCode.CONFLICT,
+                        "The stream has the changes since the snapshot '"
+                            + header.base()
+                            + "', which volume "
+                            + name
+                            + " has not received; send that first, or give --since a snapshot that both sides have"));
+    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOverLog(marker);
+    try {
+      if (catalog.find(name).isPresent()) {
+        old = attacher.lease(name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
+        requireUnchanged(base, snapshots, force);
+      }
+      Position position =
+          position(replica).filter(found -> found.transfer() == header.transfer()).orElse(null);
+      if (left != null && position != null) {
+        delivered = position.offset();
+        inode = left.inode();
+        work = attacher.serve(name, left, () -> Volumes.DEFAULT_MEMORY_BYTES, false);
+      } else {
+        createMarker(base, left != null);
+      }
+    } finally {
+      if (left != null && left.inode() != inode) {
+        left.close();
+      }
+    }
+  }
+
+  /** A state that some snapshot has is never lost. */
+  private void requireUnchanged(
+      @Nullable VolumeName base, List<Replica.Point> snapshots, boolean force)
+      throws AshlarException {
+    if (base != null && equalsVolume(base)) {
+      return;
+    }
+    if (position(replica).filter(found -> found.offset() == Long.MAX_VALUE).isPresent()
+        && equalsVolume(marker)) {
+      return; // only the last step of a transfer is missing
+    }
+    if (!force) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          name.title()
+              + (base == null
+                  ? " exists, and has no snapshot in common with the source; choose another name, or add --force to replace its content"
+                  : " has changed since its snapshot '"
+                      + base.snapshot()
+                      + "'; add --force to undo the changes"));
+    }
+    VolumeName safety =
+        replica.at(
+            SnapshotNames.unused(
+                Restorer.SAFETY_PREFIX,
+                catalog.world.wallMs(),
+                snapshots.stream().map(Replica.Point::name).toList()));
+    replica.volumes().snapshot(safety);
+    replica
+        .notices()
+        .accept("The content of volume " + name + " will be replaced; " + safety + " has it");
+  }
+
+  private boolean equalsVolume(VolumeName snapshot) throws AshlarException {
+    try (VolumeDiff diff = replica.volumes().diff(snapshot, name)) {
+      return diff.isEmpty();
+    }
+  }
+
+  private void createMarker(@Nullable VolumeName base, boolean replace) throws AshlarException {
+    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
+      inode =
+          base == null
+              ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
+              : replica.volumes().cloneLog(base, file.name);
+      work =
+          attacher.serve(
+              name,
+              attacher.leaseNew(name, inode),
+              () -> Volumes.DEFAULT_MEMORY_BYTES,
+              base == null);
+      // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
+      if (old != null) {
+        work.skipLogTo(old.size());
+      }
+      work.resize(header.volumeBytes());
+      save(work, 0);
+      file.publish(marker, replace);
+    }
+  }
+
+  private void save(AttachedVolume volume, long offset) throws AshlarException {
+    volume.flush();
+    catalog.setAttribute(inode, POSITION, header.transfer() + " " + offset);
+    unsavedBytes = 0;
+  }
+
+  @Override
+  public long delivered() {
+    return work == null ? Long.MAX_VALUE : delivered;
+  }
+
+  @Override
+  public void accept(Change change) throws IOException {
+    AttachedVolume volume = work;
+    if (volume == null) {
+      return;
+    }
+    switch (change) {
+      case Change.Data(long offset, byte[] bytes) -> {
+        if (isNeeded(offset, bytes.length)) {
+          volume.write(offset, ByteBuffer.wrap(bytes));
+          unsavedBytes += bytes.length;
+        }
+      }
+      case Change.Hole(long offset, long length) -> {
+        if (isNeeded(offset, length)) {
+          volume.trim(offset, length);
+        }
+      }
+      case Change.End _ -> finish(volume);
+      default -> throw damaged("it has a record for a directory");
+    }
+    if (unsavedBytes >= SAVE_EVERY_BYTES) {
+      save(volume, end);
+    }
+  }
+
+  private boolean isNeeded(long offset, long length) throws AshlarException {
+    if (offset < end || offset > header.volumeBytes() - length) {
+      throw damaged("a range is out of order or outside the volume");
+    }
+    end = offset + length;
+    return end > delivered;
+  }
+
+  private static AshlarException damaged(String reason) {
+    return new AshlarException(
+        ErrorCode.CORRUPT, "The stream is damaged: " + reason + ". Send it again");
+  }
+
+  private void finish(AttachedVolume volume) throws AshlarException {
+    save(volume, Long.MAX_VALUE);
+    catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
+    work = null;
+    volume.close();
+    try (LeasedLog complete = attacher.leaseNew(name, inode);
+        UnfinishedLog file = new UnfinishedLog(catalog, name)) {
+      if (catalog.get(marker).inode() != inode) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
+      }
+      var _ = replica.volumes().cloneLog(marker, file.name);
+      if (old != null) {
+        old.checkLease();
+      }
+      file.publish(name, old != null);
+      complete.checkLease();
+      catalog.fs.rename(
+          file.directory,
+          marker.toString(),
+          file.directory,
+          replica.at(header.name()).toString(),
+          true,
+          false);
+    }
+  }
+
+  @Override
+  public void undo() {
+    try {
+      if (work != null && !work.isFenced()) {
+        catalog.fs.unlink(catalog.directory(), marker.toString());
+      }
+    } catch (AshlarException e) {
+      replica
+          .notices()
+          .accept(marker + " is left behind, and the next receive replaces it: " + e.getMessage());
+    }
+  }
+
+  @Override
+  public void close() {
+    if (work != null) {
+      work.abandon();
+    }
+    if (old != null) {
+      old.close();
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package dev.ashlar.volume.cli;
+
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.ScheduleOptions;
+import dev.ashlar.cli.transfer.SnapshotStreams;
+import dev.ashlar.volume.VolumeDiff;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.engine.MapComparison;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.List;
+import org.apache.commons.cli.Option;
+import org.jspecify.annotations.NullMarked;
+
+/** The actions that schedule, compare, send and receive the snapshots of volumes. */
+@NullMarked
+final class SnapshotActions {
+  static final List<VolumeAction> ALL =
+      List.of(
+          VolumeAction.of(
+              "schedule NAME",
+              "let the cluster take and remove snapshots",
+              SnapshotActions::schedule,
+              ScheduleOptions.options().toArray(Option[]::new)),
+          VolumeAction.of(
+              "diff NAME@OLD NAME@NEW",
+              "list the ranges that have changed",
+              SnapshotActions::diff,
+              VolumeCall.JSON),
+          VolumeAction.of(
+              "send NAME@SNAP",
+              "write a snapshot, or its changes, to standard output",
+              SnapshotActions::send,
+              SnapshotStreams.sinceOption()),
+          VolumeAction.of(
+              "receive NAME",
+              "create or update a detached volume from such a stream",
+              SnapshotActions::receive,
+              SnapshotStreams.forceOption()));
+
+  /**
+   * @param zero whether the range is unallocated now
+   */
+  private record Range(long offset, long length, boolean zero) {}
+
+  private SnapshotActions() {}
+
+  private static void schedule(VolumeCall call) throws UsageException, IOException {
+    ScheduleOptions schedule = ScheduleOptions.of(call.invocation());
+    call.volumes().schedule(call.volume(0), Duration.ofMillis(schedule.everyMs()), schedule.keep());
+  }
+
+  private static void diff(VolumeCall call) throws UsageException, IOException {
+    VolumeName before = call.snapshot(0);
+    VolumeName after = call.name(1);
+    PrintStream out = call.terminal().out();
+    try (VolumeDiff diff = call.volumes().diff(before, after);
+        Json.ArrayWriter json = call.has("json") ? new Json.ArrayWriter(out) : null) {
+      for (long at = 0; at < diff.size(); ) {
+        MapComparison.Run run = diff.run(at, diff.size() - at);
+        if (run.changed() && json != null) {
+          json.add(new Range(at, run.length(), !run.hasData()));
+        } else if (run.changed()) {
+          out.println(at + "\t" + run.length() + "\t" + (run.hasData() ? "data" : "zero"));
+        }
+        at += run.length();
+      }
+    }
+  }
+
+  private static void send(VolumeCall call) throws UsageException, IOException {
+    VolumeName snapshot = call.snapshot(0);
+    SnapshotStreams.send(
+        call.invocation(),
+        snapshot.volume(),
+        snapshot.snapshot(),
+        notices -> call.volumes().replica(snapshot.withoutSnapshot(), notices));
+  }
+
+  private static void receive(VolumeCall call) throws UsageException, IOException {
+    VolumeName name = call.volume(0);
+    SnapshotStreams.receive(
+        call.invocation(), name.volume(), notices -> call.volumes().replica(name, notices));
+  }
+}
