@@ -1,8 +1,10 @@
 package dev.ashlar.mount;
 
+import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ErrorReply;
 import java.io.IOException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -34,8 +36,9 @@ final class ErrorNumbers {
       case INVALID -> Errno.EINVAL;
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
-      case PERMISSION -> Errno.EACCES;
-      case NO_SPACE -> Errno.ENOSPC;
+      case PERMISSION ->
+          ErrorReply.isCause(ErrorReply.READ_ONLY_SNAPSHOT, e) ? Errno.EROFS : Errno.EACCES;
+      case NO_SPACE -> DirectoryQuotas.isExceeded(e) ? Errno.EDQUOT : Errno.ENOSPC;
       case CONFLICT -> Errno.EBUSY;
       case NO_ATTRIBUTE -> Errno.ENODATA;
       case UNSUPPORTED_VERSION -> Errno.EOPNOTSUPP;

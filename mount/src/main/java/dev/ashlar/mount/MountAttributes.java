@@ -8,14 +8,17 @@ import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -116,11 +119,43 @@ record MountAttributes(
 
   /** umount(8) calls this first, and FUSE has no other request that an unmount waits for. */
   @Override
-  public Capacity statfs() throws IOException {
+  public Capacity statfs(long node) throws IOException {
     posix.flush();
     MasterReply.Space space = fs.statfs();
-    return new Capacity(
-        space.usableBytes(), space.usableFreeBytes(), space.files() + FREE_INODES, FREE_INODES);
+    Capacity capacity =
+        new Capacity(
+            space.usableBytes(), space.usableFreeBytes(), space.files() + FREE_INODES, FREE_INODES);
+    for (TreeReply.Quota quota : quotas(inodes.inode(node)).reversed()) {
+      capacity = limited(capacity, quota);
+    }
+    return capacity;
+  }
+
+  private List<TreeReply.Quota> quotas(long inode) throws AshlarException {
+    try {
+      return fs.quotas().usage(inode, false).quotas();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      return List.of();
+    }
+  }
+
+  /** A quota shows as the size, unless less is free than it leaves. */
+  private static Capacity limited(Capacity all, TreeReply.Quota quota) {
+    Capacity capacity = all;
+    if (quota.maxBytes() > 0) {
+      long used = Math.min(quota.maxBytes(), quota.used().allocatedBytes());
+      long free = Math.min(all.freeBytes(), quota.maxBytes() - used);
+      capacity = new Capacity(used + free, free, all.nodes(), all.freeNodes());
+    }
+    if (quota.maxFiles() > 0) {
+      long used = Math.min(quota.maxFiles(), quota.used().inodes());
+      long free = Math.min(all.freeNodes(), quota.maxFiles() - used);
+      capacity = new Capacity(capacity.bytes(), capacity.freeBytes(), used + free, free);
+    }
+    return capacity;
   }
 
   @Override

@@ -63,7 +63,7 @@ record DiskFile(String name, LoopDriver.Disk disk, long size)
   }
 
   @Override
-  public Capacity statfs() {
+  public Capacity statfs(long node) {
     return new Capacity(size, 0, 1, 0);
   }
 

@@ -24,7 +24,7 @@ public interface AttributeOperations {
 
   NodeInfo setattr(long node, Update update) throws IOException;
 
-  Capacity statfs() throws IOException;
+  Capacity statfs(long node) throws IOException;
 
   /** The st_blksize of all nodes. */
   default int preferredIoBytes() {

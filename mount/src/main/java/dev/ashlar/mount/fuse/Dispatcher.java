@@ -94,7 +94,7 @@ final class Dispatcher {
           names.rename(node, in.name(16), in.longAt(0), in.name(in.after(16)), in.intAt(8));
       case GETATTR -> encoder.attributes(out, fs.attributes().getattr(node));
       case SETATTR -> encoder.attributes(out, fs.attributes().setattr(node, update(in)));
-      case STATFS -> encoder.capacity(out, fs.attributes().statfs());
+      case STATFS -> encoder.capacity(out, fs.attributes().statfs(node));
       case CREATE, TMPFILE -> create(in, out);
       case OPEN -> encoder.opened(out, files.open(node, in.intAt(0)));
       case READ ->

@@ -19,6 +19,7 @@ public final class Errno extends RuntimeException {
   public static final int EINVAL = 22;
   public static final int EFBIG = 27;
   public static final int ENOSPC = 28;
+  public static final int EROFS = 30;
   public static final int ERANGE = 34;
   public static final int ENAMETOOLONG = 36;
   public static final int ENOLCK = 37;
@@ -29,6 +30,7 @@ public final class Errno extends RuntimeException {
   public static final int EOPNOTSUPP = 95;
   public static final int ENOTCONN = 107;
   public static final int ESTALE = 116;
+  public static final int EDQUOT = 122;
 
   private static final long serialVersionUID = 1;
 

@@ -110,7 +110,7 @@ record Requests(DirectoryTree names, Contents contents, Faults faults, Path lowe
   }
 
   @Override
-  public Capacity statfs() throws IOException {
+  public Capacity statfs(long node) throws IOException {
     FileStore store = Files.getFileStore(lower);
     return new Capacity(
         store.getTotalSpace(), faults.full() ? 0 : store.getUsableSpace(), 1L << 24, 1L << 23);
