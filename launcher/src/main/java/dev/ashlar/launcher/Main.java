@@ -9,6 +9,7 @@ import dev.ashlar.launcher.admin.SecurityCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.gateway.MountCommand;
 import dev.ashlar.launcher.gateway.NbdCommand;
+import dev.ashlar.launcher.gateway.ReplicateCommand;
 import dev.ashlar.launcher.gateway.UmountCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.UpCommand;
@@ -76,6 +77,7 @@ public final class Main {
         new Program.Section(
             "Try it", List.of(new DemoCommand(), new UpCommand(), new DownCommand())));
     sections.addAll(ClientCommands.sections(new VolumeLossLocator()));
+    sections.add(new Program.Section("A second site", List.of(new ReplicateCommand())));
     sections.add(new Program.Section("Monitoring", List.of(new ConsoleCommand())));
     sections.add(new Program.Section("Mounts", List.of(new MountCommand(), new UmountCommand())));
     sections.add(

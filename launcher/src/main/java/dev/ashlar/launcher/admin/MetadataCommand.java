@@ -3,13 +3,27 @@ package dev.ashlar.launcher.admin;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClusterAdmin;
+import dev.ashlar.client.DiskBackups;
+import dev.ashlar.launcher.config.Addresses;
+import dev.ashlar.launcher.config.Setting;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
+import dev.ashlar.launcher.local.LocalRecovery;
+import dev.ashlar.launcher.maintenance.BackgroundBackup;
+import dev.ashlar.launcher.server.ChunkServerCommand;
+import dev.ashlar.launcher.server.ServerArguments;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
@@ -20,14 +34,17 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 
 /** metadata: backup and restore of the masters' state. */
 public final class MetadataCommand implements CliCommand {
-  private static final String ACTIONS = "backup, verify, restore, status, accept or purge";
+  private static final String ACTIONS = "backup, verify, restore, recover, status, accept or purge";
 
   @Override
   public String name() {
@@ -41,16 +58,20 @@ public final class MetadataCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "backup FILE | verify FILE | restore FILE --dir DIR | status | accept --yes | purge --yes";
+    return "backup [FILE] | verify FILE | restore FILE --dir DIR | recover --servers HOST:PORT,... --dir DIR | status | accept --yes | purge --yes";
   }
 
   @Override
   public String details() {
     return """
-    backup FILE             write a consistent copy of the metadata while the cluster runs; it holds no file data
+    backup FILE             write a consistent copy of the metadata while the cluster runs. It holds no file
+                                data, but the cluster keeps all data that it names for the time of --pin
+        backup                  the same onto the cluster's own disks, as the masters do every hour
     verify FILE             check a backup without restoring it
     restore FILE --dir DIR  fill an empty master directory. Stop all old masters, restore the same FILE for every
                             master, then start them as usual. For a directory of 'ashlar up', fills all its masters
+        recover --dir DIR       like restore, from the newest backup on the disks of the running chunk --servers.
+                                A directory of 'ashlar up' needs no --servers, and may be stopped
     status                  show whether the masters are waiting for a decision (exit code 1 if they are)
     accept --yes            continue from older metadata: resume writes and rebuilds, and give up later changes
     purge --yes             delete the blocks that the accepted metadata does not know
@@ -67,8 +88,16 @@ public final class MetadataCommand implements CliCommand {
                 .longOpt("dir")
                 .hasArg()
                 .argName("DIR")
-                .desc("restore: the directory to fill")
+                .desc("restore, recover: the directory to fill")
                 .get())
+        .addOption(
+            ServerArguments.option(
+                "servers", "HOST:PORT,...", "recover: the addresses of the chunk servers"))
+        .addOption(
+            ServerArguments.option(
+                "pin",
+                "TIME",
+                "backup: how long the cluster keeps the data that it names (default 24h)"))
         .addOption(
             Option.builder().longOpt("yes").desc("accept, purge: confirm the decision").get())
         .addOption(
@@ -83,20 +112,26 @@ public final class MetadataCommand implements CliCommand {
   }
 
   @Override
-  public int run(Invocation in) throws UsageException, IOException {
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     String action = in.operands(1, 2, ACTIONS).getFirst();
-    if (in.has("dir") != action.equals("restore")) {
+    if (in.has("dir") != (action.equals("restore") || action.equals("recover"))) {
       throw new UsageException(
           in.has("dir")
-              ? "--dir applies only to restore; select a running cluster with --cluster"
-              : "restore needs --dir DIR, the directory of the master");
+              ? "--dir applies only to restore and recover; select a running cluster with --cluster"
+              : action + " needs --dir DIR, the directory of the master");
+    }
+    if ((in.has("pin") && !action.equals("backup"))
+        || (in.has("servers") && !action.equals("recover"))) {
+      throw new UsageException("--pin applies only to backup, and --servers only to recover");
     }
     PrintStream out = in.terminal().out();
     switch (action) {
-      case "backup" -> out.println("Backed up " + describe(backup(in, file(in))));
+      case "backup" -> backup(in);
+      case "recover" -> recover(in, Path.of(in.text("dir", "")).toAbsolutePath());
       case "verify" ->
           out.println("The backup is intact: " + describe(BackupFile.verify(file(in))));
-      case "restore" -> restore(file(in), Path.of(in.text("dir", "")).toAbsolutePath(), out);
+      case "restore" ->
+          restore(file(in), emptyTargets(Path.of(in.text("dir", "")).toAbsolutePath()), out);
       case "accept" ->
           decide(
               in,
@@ -123,21 +158,82 @@ public final class MetadataCommand implements CliCommand {
     return Path.of(name);
   }
 
-  private static BackupInfo backup(Invocation in, Path file) throws UsageException, IOException {
-    long id = new SecureRandom().nextLong();
+  private static void backup(Invocation in) throws UsageException, IOException {
+    Path file = in.operands().size() == 1 ? null : file(in);
+    Duration pin = in.duration("pin", RecoveryRequest.PinBackup.DEFAULT);
+    PrintStream out = in.terminal().out();
     try (Connection connection = Connection.open(in)) {
-      return BackupFile.write(
-          file,
-          page ->
-              connection
-                  .fs()
-                  .admin()
-                  .recovery(new RecoveryRequest.ReadBackup(id, page), BackupPage.class));
+      ClusterAdmin admin = connection.fs().admin();
+      long id = new SecureRandom().nextLong();
+      BackupInfo info =
+          file == null
+              ? BackgroundBackup.take(admin, id, pin, warnings(in))
+              : write(connection.fs(), id, file, pin);
+      out.println("Backed up " + describe(info));
+      out.println(
+          admin.protection().pins().stream()
+              .filter(p -> p.backup() == id)
+              .findFirst()
+              .map(p ->
+                  "Its data is pinned until "
+                      + Instant.ofEpochSecond(p.expiresMs() / 1000)
+                      + ", unless the cluster runs full.")
+              .orElse("Its data is not pinned: files that change after it may not restore."));
     }
   }
 
-  private static void restore(Path file, Path dir, PrintStream out) throws IOException {
-    BackupInfo info = BackupFile.verify(file);
+  private static BackupInfo write(AshlarFileSystem fs, long id, Path file, Duration pin)
+      throws IOException {
+    BackupInfo info =
+        BackupFile.write(
+            file,
+            page ->
+                fs.admin().recovery(new RecoveryRequest.ReadBackup(id, page), BackupPage.class));
+    if (info.featureLevel() >= FeatureLevel.STEPWISE) {
+      var _ =
+          fs.admin()
+              .recovery(new RecoveryRequest.PinBackup(id, pin.toMillis()), MasterReply.Done.class);
+    }
+    return info;
+  }
+
+  private static Consumer<String> warnings(Invocation in) {
+    return warning ->
+        in.terminal().err().println("ashlar metadata: warning: " + Terminal.harmless(warning));
+  }
+
+  private static void recover(Invocation in, Path dir)
+      throws UsageException, IOException, InterruptedException {
+    in.operands(1, 1, "only the action");
+    ClusterDirectory local = new ClusterDirectory(dir);
+    if (!in.has("servers") && !Files.exists(local.settings())) {
+      throw new UsageException(
+          "recover needs --servers HOST:PORT,..., the addresses of the running chunk servers");
+    }
+    List<String> servers = new ArrayList<>();
+    for (String address :
+        in.has("servers") ? in.text("servers", "").split(",", -1) : new String[0]) {
+      servers.add(
+          Addresses.hostPort(
+              new Setting("--servers", address.strip(), Setting.Source.FLAG),
+              ChunkServerCommand.DEFAULT_PORT));
+    }
+    List<Path> targets = emptyTargets(dir);
+    Path file = RestoredDirectory.scratchFile(targets.getFirst());
+    try {
+      if (servers.isEmpty()) {
+        LocalRecovery.download(local, file, in.terminal(), warnings(in));
+      } else {
+        DiskBackups.download(servers, CredentialsOption.load(in), file, warnings(in));
+      }
+      restore(file, targets, in.terminal().out());
+    } finally {
+      Files.deleteIfExists(file);
+    }
+  }
+
+  /** The master directories that --dir stands for. */
+  private static List<Path> emptyTargets(Path dir) throws IOException {
     ClusterDirectory local = new ClusterDirectory(dir);
     List<Path> targets =
         Files.exists(local.settings())
@@ -148,6 +244,11 @@ public final class MetadataCommand implements CliCommand {
     for (Path target : targets) {
       RestoredDirectory.requireEmpty(target);
     }
+    return targets;
+  }
+
+  private static void restore(Path file, List<Path> targets, PrintStream out) throws IOException {
+    BackupInfo info = BackupFile.verify(file);
     for (Path target : targets) {
       RestoredDirectory.create(file, target);
       out.println("Restored " + describe(info) + " into " + target);
@@ -177,6 +278,9 @@ public final class MetadataCommand implements CliCommand {
       if (request instanceof RecoveryRequest.Purge(boolean force) && !force) {
         RollbackFindings.requireCompleteFiles(connection.fs(), in.terminal());
       }
+      if (request instanceof RecoveryRequest.Purge) {
+        replaceRecoveredBackup(in, connection.fs().admin());
+      }
       in.terminal()
           .out()
           .println(connection.fs().admin().recovery(request, MasterReply.Text.class).text());
@@ -193,6 +297,29 @@ public final class MetadataCommand implements CliCommand {
               .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
       in.terminal().out().println(RollbackFindings.advice(state));
       return state.retaining() ? ExitCode.FAILED : ExitCode.GOOD;
+    }
+  }
+
+  /** A backup does not name its own blocks, so a purge deletes the one that was recovered. */
+  private static void replaceRecoveredBackup(Invocation in, ClusterAdmin admin) throws IOException {
+    RecoveryReply.State state =
+        admin.recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+    try {
+      if (state.retaining() && state.holdReason().isEmpty()) {
+        var _ =
+            BackgroundBackup.take(
+                admin,
+                new SecureRandom().nextLong(),
+                RecoveryRequest.PinBackup.DEFAULT,
+                warnings(in));
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        warnings(in)
+            .accept(
+                "The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
+                    + e.getMessage());
+      }
     }
   }
 }

@@ -69,7 +69,9 @@ public final class EmbeddedCluster implements AutoCloseable {
           .claim(); // first: opening a disk may take minutes, and 'down' must find this process
       cluster.startAll(
           members.stream().filter(LocalServers.Member::master).toList(), formed, terminal);
-      cluster.serveHttp(http, members.size());
+      if (!cluster.servers.isEmpty()) {
+        cluster.serveHttp(http, members.size());
+      }
       cluster.startAll(members.stream().filter(m -> !m.master()).toList(), formed, terminal);
       started = true;
       return cluster;
@@ -139,7 +141,10 @@ public final class EmbeddedCluster implements AutoCloseable {
       if (m.master()) {
         ServerArguments a = arguments(new MasterCommand(), arguments, terminal);
         return started(
-            RunningMaster.start(MasterCommand.config(a), MasterCommand.repackEvery(a)),
+            RunningMaster.start(
+                MasterCommand.config(a),
+                MasterCommand.repackEvery(a),
+                MasterCommand.backupEvery(a)),
             START_TIMEOUT,
             formed,
             onlyMaster);

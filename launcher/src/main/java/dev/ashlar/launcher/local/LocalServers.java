@@ -52,6 +52,7 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
             "--down-after",
             dev.ashlar.cli.Durations.exact(settings.downAfter())));
     a.add(new LocalCredentials(directory, settings).flag(name));
+    a.addAll(settings.each().masterArguments());
     return new Member(name, true, List.of(settings.masterPort(i), settings.raftPort(i)), a);
   }
 

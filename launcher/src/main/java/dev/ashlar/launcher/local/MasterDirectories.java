@@ -49,7 +49,9 @@ final class MasterDirectories {
               + (settings.masters() == 1 ? " master" : " masters")
               + " lost the data in "
               + directory.root().resolve("masters")
-              + ", so the metadata of all files may be lost: restore the directories, or create a new cluster in another --dir");
+              + ": bring the directories back, or move the remaining ones away and run 'ashlar metadata recover --dir "
+              + directory.root()
+              + "'");
     }
     return wiped;
   }

@@ -4,6 +4,7 @@ import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.launcher.server.MasterCommand;
 import dev.ashlar.launcher.server.ServerArguments;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,8 +18,8 @@ import java.util.TreeMap;
 import org.apache.commons.cli.Options;
 
 /**
- * The settings that all chunk servers of a local cluster share. Unset values use the defaults of
- * {@code ashlar chunk-server}.
+ * The settings that the servers of a local cluster share. Unset values use the servers' own
+ * defaults.
  *
  * @param values by flag name
  */
@@ -29,7 +30,8 @@ public record ServerSettings(SortedMap<String, String> values) {
 
   private enum Kind {
     SIZE,
-    TIME
+    TIME,
+    INTERVAL
   }
 
   /** The flags of {@code up} and keys of the file. */
@@ -42,7 +44,9 @@ public record ServerSettings(SortedMap<String, String> values) {
           "scrub-rate",
           Kind.SIZE,
           "rebuild-rate",
-          Kind.SIZE);
+          Kind.SIZE,
+          MasterCommand.BACKUP_EVERY,
+          Kind.INTERVAL);
 
   public ServerSettings {
     values = Collections.unmodifiableSortedMap(new TreeMap<>(values));
@@ -54,6 +58,7 @@ public record ServerSettings(SortedMap<String, String> values) {
         switch (FLAGS.get(flag)) {
           case SIZE -> Sizes.parse(value) > 0;
           case TIME -> Durations.parse(value).compareTo(Duration.ZERO) > 0;
+          case INTERVAL -> value.equalsIgnoreCase("off") || Durations.parse(value).toSeconds() > 0;
           case null -> throw new IllegalArgumentException("there is no setting '" + flag + "'");
         };
     if (!positive) {
@@ -82,7 +87,8 @@ public record ServerSettings(SortedMap<String, String> values) {
             ServerArguments.option(
                 "rebuild-rate",
                 "SIZE",
-                "rebuild limit per server in bytes per second (default 1g)"));
+                "rebuild limit per server in bytes per second (default 1g)"))
+        .addOption(MasterCommand.backupOption());
   }
 
   static ServerSettings of(Invocation in) throws UsageException {
@@ -134,10 +140,15 @@ public record ServerSettings(SortedMap<String, String> values) {
       arguments.addAll(List.of("--disk", disk + (capacity == null ? "" : "=" + capacity)));
     }
     values.forEach((flag, value) -> {
-      if (!flag.equals(CAPACITY)) {
+      if (!flag.equals(CAPACITY) && !flag.equals(MasterCommand.BACKUP_EVERY)) {
         arguments.addAll(List.of("--" + flag, value));
       }
     });
     return arguments;
+  }
+
+  List<String> masterArguments() {
+    String interval = values.get(MasterCommand.BACKUP_EVERY);
+    return interval == null ? List.of() : List.of("--" + MasterCommand.BACKUP_EVERY, interval);
   }
 }

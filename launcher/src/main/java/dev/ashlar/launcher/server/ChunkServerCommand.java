@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /** {@code ashlar chunk-server}: runs one chunk server in the foreground. */
 public final class ChunkServerCommand implements CliCommand {
   private static final int MAX_SLOTS = 64;
-  private static final int DEFAULT_PORT = 7430;
+  public static final int DEFAULT_PORT = 7430;
 
   @Override
   public String name() {

@@ -21,11 +21,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar master}: runs one metadata master in the foreground. */
 public final class MasterCommand implements CliCommand {
+  public static final String BACKUP_EVERY = "backup-every";
+
   private static final int MAX_SNAPSHOT_ENTRIES = 1_000_000_000;
   private static final int CLIENT_PORT = ClientConfig.DEFAULT_PORT;
   private static final int RAFT_PORT = 7425;
@@ -135,6 +138,7 @@ public final class MasterCommand implements CliCommand {
     options.addOption(
         ServerArguments.option(
             "repack-every", "TIME", "interval between background compaction runs (default 1m)"));
+    options.addOption(backupOption());
     options.addOption(
         ServerArguments.option(
             "election-min", "TIME", "shortest election timeout (default 800ms)"));
@@ -173,6 +177,7 @@ public final class MasterCommand implements CliCommand {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
     Duration repackEvery = repackEvery(a);
+    Duration backupEvery = backupEvery(a);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     String description = "Master " + config.name();
     return ServerRunner.serve(
@@ -182,13 +187,17 @@ public final class MasterCommand implements CliCommand {
             HttpOption.serve(
                 http,
                 config.credentials(),
-                monitor -> start(config, repackEvery, description, monitor)));
+                monitor -> start(config, repackEvery, backupEvery, description, monitor)));
   }
 
   private static RunningMaster start(
-      MasterConfig config, Duration repackEvery, String description, @Nullable Monitor monitor)
+      MasterConfig config,
+      Duration repackEvery,
+      Duration backupEvery,
+      String description,
+      @Nullable Monitor monitor)
       throws IOException {
-    RunningMaster master = RunningMaster.start(config, repackEvery);
+    RunningMaster master = RunningMaster.start(config, repackEvery, backupEvery);
     if (monitor != null) {
       monitor.addMaster(config, master.server());
     }
@@ -204,6 +213,25 @@ public final class MasterCommand implements CliCommand {
     Duration interval = a.duration("repack-every", Duration.ofMinutes(1));
     if (interval.compareTo(Duration.ofSeconds(1)) < 0) {
       throw a.required("repack-every").error("must be 1s or longer");
+    }
+    return interval;
+  }
+
+  public static Option backupOption() {
+    return ServerArguments.option(
+        BACKUP_EVERY,
+        "TIME",
+        "interval between backups of the metadata onto the disks, or 'off' (default 1h)");
+  }
+
+  /** Returns zero for 'off'. */
+  public static Duration backupEvery(ServerArguments a) throws UsageException {
+    if (a.text(BACKUP_EVERY, "").equalsIgnoreCase("off")) {
+      return Duration.ZERO;
+    }
+    Duration interval = a.duration(BACKUP_EVERY, Duration.ofHours(1));
+    if (interval.compareTo(Duration.ofSeconds(1)) < 0) {
+      throw a.required(BACKUP_EVERY).error("must be 1s or longer, or 'off'");
     }
     return interval;
   }

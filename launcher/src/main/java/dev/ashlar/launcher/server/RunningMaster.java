@@ -1,41 +1,62 @@
 package dev.ashlar.launcher.server;
 
+import dev.ashlar.launcher.maintenance.BackgroundBackup;
 import dev.ashlar.launcher.maintenance.BackgroundCompaction;
 import dev.ashlar.launcher.maintenance.BackgroundReclamation;
 import dev.ashlar.launcher.maintenance.LeaderTask;
+import dev.ashlar.launcher.maintenance.ScheduledSnapshots;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.RealWorld;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
 
-/** A running master together with its background compaction and volume reclamation. */
-public record RunningMaster(
-    MasterConfig config, MasterServer server, LeaderTask compaction, LeaderTask reclamation)
+/** A running master together with the background jobs that it runs while it leads. */
+@NullMarked
+public record RunningMaster(MasterConfig config, MasterServer server, List<LeaderTask> tasks)
     implements AutoCloseable {
   /**
    * Starts a master.
    *
    * @param repackEvery the pause between compaction rounds
+   * @param backupEvery the interval of metadata backups onto the disks; zero for none
    */
-  public static RunningMaster start(MasterConfig config, Duration repackEvery) throws IOException {
+  public static RunningMaster start(MasterConfig config, Duration repackEvery, Duration backupEvery)
+      throws IOException {
     try {
       MasterServer server = MasterServer.start(config);
       return new RunningMaster(
           config,
           server,
-          new LeaderTask(
-              server,
-              config,
-              "compactor",
-              BackgroundCompaction.poll(repackEvery),
-              (files, proceed) ->
-                  new BackgroundCompaction(files, proceed, server::hasNarrowData, repackEvery)),
-          new LeaderTask(
-              server,
-              config,
-              "volume-cleaner",
-              BackgroundReclamation.PAUSE,
-              (files, _) -> new BackgroundReclamation(server, files)));
+          List.of(
+              new LeaderTask(
+                  server,
+                  config,
+                  "compactor",
+                  BackgroundCompaction.poll(repackEvery),
+                  (files, proceed) ->
+                      new BackgroundCompaction(files, proceed, server::hasNarrowData, repackEvery)),
+              new LeaderTask(
+                  server,
+                  config,
+                  "volume-cleaner",
+                  BackgroundReclamation.PAUSE,
+                  (files, _) -> new BackgroundReclamation(server, files)),
+              new LeaderTask(
+                  server,
+                  config,
+                  "backup",
+                  BackgroundBackup.poll(backupEvery),
+                  (files, _) -> new BackgroundBackup(server, files, backupEvery)),
+              new LeaderTask(
+                  server,
+                  config,
+                  "snapshot-schedule",
+                  ScheduledSnapshots.POLL,
+                  (files, _) ->
+                      new ScheduledSnapshots(server::hasSchedules, files, RealWorld.INSTANCE))));
     } catch (IOException e) {
       throw ServerRunner.explainBindFailure(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
@@ -44,8 +65,7 @@ public record RunningMaster(
 
   @Override
   public void close() {
-    compaction.close();
-    reclamation.close();
+    tasks.forEach(LeaderTask::close);
     server.close();
   }
 }

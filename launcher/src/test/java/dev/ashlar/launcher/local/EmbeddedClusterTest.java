@@ -33,7 +33,7 @@ class EmbeddedClusterTest {
 
   private static RunningMaster master(Path dir) throws IOException {
     return RunningMaster.start(
-        MasterConfig.of("m1", dir, free(), free(), List.of()), Duration.ofHours(1));
+        MasterConfig.of("m1", dir, free(), free(), List.of()), Duration.ofHours(1), Duration.ZERO);
   }
 
   private static String free() throws IOException {

@@ -1,0 +1,265 @@
+package dev.ashlar.launcher.gateway;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Paths;
+import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.launcher.server.ServerArguments;
+import dev.ashlar.monitor.Monitor;
+import dev.ashlar.monitor.metrics.ReplicationMetrics;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Replicator;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.NullMarked;
+
+/** {@code ashlar replicate}: keeps a copy of a directory or a volume in another cluster. */
+@NullMarked
+public final class ReplicateCommand implements CliCommand {
+  private static final Duration RETRY = Duration.ofSeconds(5);
+  private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
+  private static final int DEFAULT_KEEP = 2;
+
+  @Override
+  public String name() {
+    return "replicate";
+  }
+
+  @Override
+  public String summary() {
+    return "copy the changes of a directory or a volume to another cluster";
+  }
+
+  @Override
+  public String arguments() {
+    return "DIR|--volume NAME --to HOST:PORT,... [--to-credentials DIR] [--every TIME]";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Each round takes a snapshot and sends what has changed since the last one that both sides have. Without
+    --every there is one round. With it, the command runs until it is stopped, and retries after failures.
+    An interrupted transfer resumes. Nothing else may write to the copy; its newest snapshot is always complete.
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOptions(HttpOption.options())
+        .addOption(
+            ServerArguments.option(
+                "volume", "NAME", "replicate this volume instead of a directory"))
+        .addOption(
+            ServerArguments.option(
+                "to", "HOST:PORT,...", "the master addresses of the other cluster"))
+        .addOption(
+            ServerArguments.option(
+                "to-credentials", "DIR", "TLS credentials for the other cluster (default: none)"))
+        .addOption(
+            ServerArguments.option(
+                "as", "DIR|NAME", "the directory or volume there (default: the same as here)"))
+        .addOption(ServerArguments.option("every", "TIME", "start a round at this interval"))
+        .addOption(
+            ServerArguments.option(
+                "keep", "N", "snapshots that the copy keeps (default " + DEFAULT_KEEP + ")"))
+        .addOption(
+            ServerArguments.flag(
+                "force",
+                "in the first round, undo changes of the copy, after taking a safety snapshot"));
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of(
+        "bin/ashlar replicate /projects --to site2:7420 --every 5m",
+        "bin/ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    int operands = in.has("volume") ? 0 : 1;
+    var _ = in.operands(operands, operands, "either DIR or --volume NAME");
+    String source =
+        checked(in, in.has("volume") ? in.text("volume", "") : in.operands().getFirst());
+    String target = checked(in, in.text("as", source));
+    Duration every = in.duration("every", Duration.ZERO);
+    if (in.has("every") && every.toSeconds() < 1) {
+      throw new UsageException("--every must be 1s or longer");
+    }
+    int keep = in.integer("keep", DEFAULT_KEEP, 1, TreeCommand.SetSchedule.MAX_KEEP);
+    ClientConfig remote = remoteConfig(in);
+    Credentials credentials =
+        in.text("to-credentials", "").isEmpty()
+            ? null
+            : Credentials.load(Path.of(in.text("to-credentials", "")).toAbsolutePath());
+    ReplicationMetrics metrics = new ReplicationMetrics(source);
+    try (Monitor monitor = HttpOption.open(HttpOption.read(in), CredentialsOption.load(in), 0);
+        Connection here = Connection.open(in);
+        AshlarFileSystem there = AshlarFileSystem.connect(remote, credentials)) {
+      here.beforeStop(there::close);
+      if (monitor != null) {
+        monitor.metrics().add(metrics);
+      }
+      Job job = new Job(in, here.fs(), source, there, target, keep, metrics);
+      if (every.isZero()) {
+        job.round(in.has("force"), true);
+      } else {
+        job.repeat(every);
+      }
+    }
+    return ExitCode.GOOD;
+  }
+
+  private static String checked(Invocation in, String name) throws UsageException {
+    try {
+      if (in.has("volume")) {
+        Volumes.requireKind(VolumeName.parse(name), false);
+        return name;
+      }
+    } catch (AshlarException e) {
+      throw new UsageException(e.getMessage(), e);
+    }
+    if (name.isEmpty()) {
+      throw new UsageException("The path is empty: use '/' for the root directory");
+    }
+    return Paths.normalize(name);
+  }
+
+  private static ClientConfig remoteConfig(Invocation in) throws UsageException {
+    if (!in.has("to")) {
+      throw new UsageException(
+          "--to HOST:PORT,... is missing: give the masters of the other cluster");
+    }
+    ClientConfig local = Connection.config(in);
+    try {
+      return ClientConfig.of(in.text("to", "")).withOwner(local.uid(), local.gid());
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--to: " + e.getMessage(), e);
+    }
+  }
+
+  private record Job(
+      Invocation in,
+      AshlarFileSystem here,
+      String source,
+      AshlarFileSystem there,
+      String target,
+      int keep,
+      ReplicationMetrics metrics) {
+    void repeat(Duration every) throws IOException, InterruptedException {
+      boolean succeeded = false;
+      while (true) {
+        long startNs = System.nanoTime();
+        try {
+          round(in.has("force") && !succeeded, false);
+          succeeded = true;
+          Thread.sleep(every.minusNanos(System.nanoTime() - startNs));
+        } catch (AshlarException e) {
+          if (!succeeded && isMistake(e.code())) {
+            throw e;
+          }
+          metrics.failed();
+          in.terminal()
+              .err()
+              .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(e)));
+          Thread.sleep(Collections.min(List.of(every, RETRY)));
+        }
+      }
+    }
+
+    /** Whether a failure of the first round is due to the arguments. */
+    private static boolean isMistake(ErrorCode code) {
+      return Set.of(
+              ErrorCode.INVALID,
+              ErrorCode.NOT_FOUND,
+              ErrorCode.NOT_DIRECTORY,
+              ErrorCode.NOT_EMPTY,
+              ErrorCode.PERMISSION,
+              ErrorCode.UNSUPPORTED_VERSION)
+          .contains(code);
+    }
+
+    void round(boolean force, boolean current) throws IOException {
+      long cluster = there.admin().status().cluster();
+      if (cluster == here.admin().status().cluster()
+          && (contains(source, target) || contains(target, source))) {
+        throw new AshlarException(
+            ErrorCode.INVALID,
+            "The copy would overlap its source: give another cluster with --to, or another name with --as");
+      }
+      Replica.Point point;
+      long bytes;
+      try (Progress progress = Progress.start("replicate", in.terminal())) {
+        Replicator replicator =
+            new Replicator(
+                RealWorld.INSTANCE,
+                replica(here, source, progress),
+                replica(there, target, progress),
+                HexFormat.of().toHexDigits(Long.hashCode(cluster) + target.hashCode()),
+                keep,
+                change -> {
+                  progress.bytes(change.dataBytes());
+                  metrics.sent(change.dataBytes());
+                });
+        replicator
+            .newestCommon()
+            .ifPresent(common -> metrics.copied(common.createdNs() / 1_000_000));
+        point = replicator.round(force, current);
+        bytes = progress.doneBytes();
+      }
+      metrics.copied(point.createdNs() / 1_000_000);
+      in.terminal()
+          .out()
+          .println(
+              "Replicated "
+                  + in.terminal().printable(source)
+                  + "@"
+                  + point.name()
+                  + " ("
+                  + Sizes.human(bytes)
+                  + " of data).");
+      in.terminal().out().flush();
+    }
+
+    private static boolean contains(String outer, String inner) {
+      return outer.equals("/") || (inner + "/").startsWith(outer + "/");
+    }
+
+    private Replica replica(AshlarFileSystem fs, String name, Progress progress) {
+      return in.has("volume")
+          ? new Volumes(
+                  fs,
+                  RealWorld.INSTANCE,
+                  "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
+                  IO_TIMEOUT)
+              .replica(new VolumeName(name, ""), progress::say)
+          : new DirectoryReplica(fs, RealWorld.INSTANCE, name, progress::say);
+    }
+  }
+}

@@ -1,0 +1,45 @@
+package dev.ashlar.launcher.local;
+
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.DiskBackups;
+import dev.ashlar.launcher.process.PidFile;
+import dev.ashlar.launcher.server.HttpOption;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** Reads the metadata backup of a local cluster that has lost its masters. */
+@NullMarked
+public final class LocalRecovery {
+  private LocalRecovery() {}
+
+  /**
+   * Writes the newest backup to a file. If the cluster is stopped, its chunk servers run meanwhile.
+   */
+  public static void download(
+      ClusterDirectory directory, Path file, Terminal terminal, Consumer<String> warnings)
+      throws IOException, InterruptedException {
+    ClusterSettings settings = ClusterSettings.load(directory.settings());
+    List<LocalServers.Member> servers = new LocalServers(directory, settings).servers();
+    List<String> addresses =
+        servers.stream()
+            .map(server -> ClusterSettings.HOST + ":" + server.ports().getFirst())
+            .toList();
+    boolean running = false;
+    for (String name :
+        Stream.concat(Stream.of(LocalCluster.EMBEDDED), settings.serverNames().stream()).toList()) {
+      running |= new PidFile(directory.pid(name)).process().isPresent();
+    }
+    try (ClusterDirectory.Lock _ = directory.lock();
+        EmbeddedCluster _ =
+            running
+                ? null
+                : EmbeddedCluster.start(directory, servers, true, HttpOption.OFF, terminal)) {
+      DiskBackups.download(
+          addresses, new LocalCredentials(directory, settings).admin(), file, warnings);
+    }
+  }
+}
