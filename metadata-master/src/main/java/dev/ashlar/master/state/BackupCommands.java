@@ -68,7 +68,11 @@ public final class BackupCommands {
   }
 
   private void begin(BackupLogCommand.BeginPin m) {
-    if (find(m.backup()).isPresent()) {
+    Pin begun = find(m.backup()).orElse(null);
+    if (begun != null) {
+      // After a change of leader, a retry opens a newer view than the one that limited the pin.
+      c.put(
+          begun.key(), begun.with(Math.max(begun.expiresNs(), expiry(m.forNs())), Long.MAX_VALUE));
       return;
     }
     if (BackupPins.all(c).size() >= MAX_PINS) {

@@ -1,0 +1,83 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.MasterReply;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Which chunks the pin of a backup keeps. */
+class BackupPinsTest {
+  private static final long HOUR_NS = Duration.ofHours(1).toNanos();
+
+  private final ExtentWorld x = new ExtentWorld(new MemoryStore());
+  private final World w = x.w;
+
+  @BeforeEach
+  void upgrade() {
+    x.upgradeToSteps(Changes.ENTRY_BUDGET);
+  }
+
+  @Test
+  void aChunkStaysUntilTheLastPinThatNeedsItEnds() {
+    write("old");
+    pin(1);
+    write("newer");
+    pin(2);
+    write("newest");
+    remove("old", "newer", "newest");
+    assertEquals(2, chunks());
+    w.apply(new BackupLogCommand.EndPin(2));
+    assertEquals(1, chunks());
+    w.apply(new BackupLogCommand.EndPin(1));
+    assertEquals(0, chunks());
+  }
+
+  @Test
+  void aBackupThatStartsAgainPinsItsNewerView() {
+    pin(1);
+    write("new");
+    pin(1);
+    remove("new");
+    assertEquals(1, chunks());
+  }
+
+  private void pin(long backup) {
+    World.done(w.apply(new BackupLogCommand.BeginPin(backup, HOUR_NS)));
+    World.done(w.apply(new BackupLogCommand.RenewPin(backup, HOUR_NS)));
+  }
+
+  private void write(String name) {
+    MasterReply.Opened file = w.create(Attr.ROOT, name);
+    x.ask(
+        ExtentReply.FilesCommitted.class,
+        ExtentWorld.commit(
+            file,
+            1,
+            List.of(x.write(file, ExtentWorld.MIRROR, 0, x.units(1))),
+            List.of(new Edit(0, 1, 0, 0)),
+            null));
+    World.done(w.ask(new Command.ReleaseLease(file.attr().inode(), file.epoch())));
+  }
+
+  private void remove(String... names) {
+    for (String name : names) {
+      World.done(w.ask(new Command.Unlink(Attr.ROOT, name)));
+    }
+    x.reclaim();
+  }
+
+  private int chunks() {
+    w.settle();
+    return w.rows(Table.CHUNK_INDEX.key());
+  }
+}
