@@ -22,6 +22,7 @@ record Overlay(KeyTree puts, KeyTree hidden, long bytes) {
   /** Heap that a change takes besides its key and value. */
   private static final int OVERHEAD = 80;
 
+  private static final int DELETE_BATCH = 1_024;
   private static final byte[] FIRST = {0};
 
   /** Sorts after every valid key. */
@@ -72,8 +73,11 @@ record Overlay(KeyTree puts, KeyTree hidden, long bytes) {
   void writeTo(WriteTxn txn) {
     for (Node n = hidden.above(FIRST, true); n != null; n = hidden.above(n.key, false)) {
       List<byte[]> keys = new ArrayList<>();
-      txn.scan(n.key, n.value, (key, _) -> keys.add(key));
-      keys.forEach(txn::delete);
+      do {
+        keys.clear();
+        txn.scan(n.key, n.value, (key, _) -> keys.add(key) && keys.size() < DELETE_BATCH);
+        keys.forEach(txn::delete);
+      } while (keys.size() == DELETE_BATCH);
     }
     for (Node n = puts.above(FIRST, true); n != null; n = puts.above(n.key, false)) {
       txn.put(n.key, n.value);
