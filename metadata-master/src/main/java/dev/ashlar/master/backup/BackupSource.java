@@ -17,17 +17,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Serves backups page by page, each from one read transaction, so that writers never wait and the
- * master makes no copy. Transactions are bound to a thread: one thread, started with the first
- * backup, owns them all. Thread-safe.
+ * master makes no copy. Transactions are bound to a thread: one thread owns them all, and runs only
+ * while there are any. Thread-safe.
  */
 public final class BackupSource implements AutoCloseable {
   private static final int PAGE_BYTES = 256 << 10;
@@ -37,11 +35,10 @@ public final class BackupSource implements AutoCloseable {
   private static final long IDLE_SECONDS = 30;
 
   private final KeyValueStore store;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(
-          Thread.ofPlatform().name("metadata-backup").daemon().factory());
+  private final ScheduledThreadPoolExecutor thread =
+      new ScheduledThreadPoolExecutor(
+          1, Thread.ofPlatform().name("metadata-backup").daemon().factory());
   private final Map<Long, View> views = new LinkedHashMap<>();
-  private final AtomicBoolean used = new AtomicBoolean();
 
   /** The transaction is open unless the page is the last one. */
   private record View(ReadTxn txn, BackupPage page, long readNs) {
@@ -54,15 +51,15 @@ public final class BackupSource implements AutoCloseable {
 
   public BackupSource(KeyValueStore store) {
     this.store = store;
+    thread.setKeepAliveTime(IDLE_SECONDS, TimeUnit.SECONDS);
+    thread.allowCoreThreadTimeOut(true);
+    thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
   }
 
   /** Blocks until the page is read. */
   public BackupPage read(RecoveryRequest.ReadBackup request) throws AshlarException {
     try {
-      if (!used.getAndSet(true)) {
-        var _ =
-            thread.scheduleWithFixedDelay(() -> closeIdle(IDLE_SECONDS), 5, 5, TimeUnit.SECONDS);
-      }
+
       return thread
           .submit(() -> serve(request.backup(), request.page()))
           .get(IDLE_SECONDS, TimeUnit.SECONDS);
@@ -89,6 +86,9 @@ public final class BackupSource implements AutoCloseable {
           "The backup was interrupted by a change of leader or a pause of over "
               + IDLE_SECONDS
               + " s: run it again");
+    }
+    if (views.isEmpty()) {
+      closeIdleLater();
     }
     ReadTxn txn = view == null ? open() : view.txn;
     views.remove(backup);
@@ -141,6 +141,20 @@ public final class BackupSource implements AutoCloseable {
     return new BackupPage(info, number, rows, bytes[0] < PAGE_BYTES);
   }
 
+  /** The pending task also keeps the thread alive. */
+  private void closeIdleLater() {
+    var _ =
+        thread.schedule(
+            () -> {
+              closeIdle(IDLE_SECONDS);
+              if (!views.isEmpty()) {
+                closeIdleLater();
+              }
+            },
+            5,
+            TimeUnit.SECONDS);
+  }
+
   private void closeIdle(long seconds) {
     for (Iterator<View> i = views.values().iterator(); i.hasNext(); ) {
       View view = i.next();
@@ -154,7 +168,7 @@ public final class BackupSource implements AutoCloseable {
   /** Ends all backups. Closing the store waits for their transactions. */
   @Override
   public synchronized void close() {
-    if (used.get() && !thread.isShutdown()) {
+    if (thread.getPoolSize() > 0 && !thread.isShutdown()) {
       thread.execute(() -> closeIdle(0));
     }
     thread.shutdown();
