@@ -60,7 +60,10 @@ final class ExtentInvariants {
   private static void file(Tables t, long inode, FileMap map) {
     InodeRow file = t.inode(inode);
     assertEquals(file == null, map.deleted());
-    assertEquals(file == null, t.bytes(Table.DELETED_FILES.key(inode)) != null);
+    boolean retained =
+        t.keys(Table.RETAINED_FILES.key(), Integer.MAX_VALUE).stream()
+            .anyMatch(key -> Keys.number(key, 1) == inode && Keys.number(key, 2) == 1);
+    assertEquals(file == null, retained || t.bytes(Table.DELETED_FILES.key(inode)) != null);
     List<Found<ExtentRow>> extents = t.all(ExtentRow.class, Table.EXTENTS.key(inode));
     Map<String, Long> bytes = new HashMap<>();
     long end = -1;
