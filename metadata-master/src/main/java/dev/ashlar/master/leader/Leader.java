@@ -208,7 +208,8 @@ public final class Leader {
     lifecycle = new LifecycleService(metadata, liveness, healing, admission);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
-    health.register(Narrowing::healthReasons);
+    health.register(
+        topology -> metadata.read(txn -> Narrowing.healthReasons(topology, new Tables(txn))));
     deleter =
         new BlockDeleter(
             metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);

@@ -1,6 +1,8 @@
 package dev.ashlar.master.placement;
 
+import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
@@ -69,12 +71,14 @@ public final class Narrowing {
         && writable > Math.min(1, policy.m());
   }
 
-  /** The number of chunks that wait to be re-encoded. */
-  public static long chunks(Topology topology) {
-    return topology.groups().values().stream()
-        .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
-        .mapToLong(group -> topology.countsOf(group).chunks())
-        .sum();
+  /** The number of chunks that wait to be re-encoded; those of backups only wait to be freed. */
+  public static long chunks(Topology topology, Tables t) {
+    long all =
+        topology.groups().values().stream()
+            .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
+            .mapToLong(group -> topology.countsOf(group).chunks())
+            .sum();
+    return all == 0 ? 0 : Math.max(0, all - BackupPins.narrowChunks(t));
   }
 
   /** Whether the default policy is narrowed although older clients can still write it. */
@@ -91,8 +95,8 @@ public final class Narrowing {
     return placement.isSqueezed(policy) && choose(placement, policy).isPresent();
   }
 
-  public static List<HealthReason> healthReasons(Topology topology) {
-    long chunks = chunks(topology);
+  public static List<HealthReason> healthReasons(Topology topology, Tables t) {
+    long chunks = chunks(topology, t);
     return chunks == 0
         ? List.of()
         : List.of(

@@ -186,6 +186,11 @@ public final class ExtentQueries {
     return new ChunkCandidates(found, keys.size() < m.limit() ? 0 : Keys.number(keys.getLast(), 0));
   }
 
+  public ChunkCandidates frozenNarrowChunks(ExtentRequest.ListFrozenNarrowChunks m) {
+    QueryLimits.require(m.limit(), ExtentRequest.MAX_LIMIT);
+    return new FrozenNarrowChunks(t).page(Math.max(0, m.after()), m.limit());
+  }
+
   private List<byte[]> keysAfter(Table table, long after, int limit) {
     QueryLimits.require(limit, ExtentRequest.MAX_LIMIT);
     return t.keysFrom(table.key(), table.key(Math.max(0, after) + 1), limit);

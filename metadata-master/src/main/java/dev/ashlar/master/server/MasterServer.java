@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Tables;
@@ -243,7 +244,11 @@ public final class MasterServer implements AutoCloseable {
   /** Whether this master leads and narrow chunks are waiting to be re-encoded. */
   public boolean hasNarrowData() {
     MasterNode n = node;
-    return n != null && leads() && Narrowing.chunks(n.metadata().topology()) > 0;
+    if (n == null || !leads()) {
+      return false;
+    }
+    Topology topology = n.metadata().topology();
+    return n.metadata().read(txn -> Narrowing.chunks(topology, new Tables(txn))) > 0;
   }
 
   /** Whether this master leads and any snapshots are scheduled. */

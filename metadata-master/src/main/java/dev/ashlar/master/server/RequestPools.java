@@ -41,6 +41,7 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
           MasterRequest.BlockReport _,
           ExtentRequest.ScanContent _,
           ExtentRequest.ListChunkCandidates _,
+          ExtentRequest.ListFrozenNarrowChunks _,
           MasterRequest.ScanFiles _ ->
           scans;
       case FeatureRequest.Upgrade _ -> admin; // never concurrent with a change of masters

@@ -81,7 +81,8 @@ public final class BackupCommands {
           MAX_PINS
               + " backups are pinning their data already: back up less often, or with a shorter --pin");
     }
-    Pin pin = new Pin(c.nextEpoch(), m.backup(), c.nowNs(), expiry(m.forNs()), Long.MAX_VALUE, 0);
+    Pin pin =
+        new Pin(c.nextEpoch(), m.backup(), c.nowNs(), expiry(m.forNs()), Long.MAX_VALUE, 0, 0);
     c.put(pin.key(), pin);
   }
 

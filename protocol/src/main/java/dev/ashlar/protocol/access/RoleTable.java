@@ -142,6 +142,7 @@ public final class RoleTable {
         MasterRequest.GetInventory.class,
         ExtentRequest.ListFileCandidates.class,
         ExtentRequest.ListChunkCandidates.class,
+        ExtentRequest.ListFrozenNarrowChunks.class,
         ExtentRequest.ScanContent.class,
         ExtentRequest.InspectChunk.class,
         ScrubRequest.GetProgress.class,

@@ -49,6 +49,13 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
   @Tag(1015)
   record ListChunkCandidates(long after, int limit) implements ExtentRequest {}
 
+  /**
+   * The chunks with a narrow code that only snapshots have, in id order. Answered by {@link
+   * ExtentReply.ChunkCandidates}, each with the policy that it should get.
+   */
+  @Tag(3107)
+  record ListFrozenNarrowChunks(long after, int limit) implements ExtentRequest {}
+
   /** Answered by {@link ExtentReply.LiveRanges}, or NOT_FOUND once nothing refers to the chunk. */
   @Tag(1016)
   record GetLiveRanges(long group, long chunk) implements ExtentRequest {}

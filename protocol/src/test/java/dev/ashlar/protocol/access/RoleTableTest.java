@@ -50,7 +50,7 @@ class RoleTableTest {
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJournals GetProtection
+      GetState ListBlocks GetActivity ListJournals GetProtection ListFrozenNarrowChunks
       """;
 
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";

@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
@@ -24,6 +25,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +81,8 @@ public final class Compaction {
       compactFiles(proceed);
       if (!narrowOnly) {
         compactChunks(new RelocatedChunks(), proceed);
+      } else if (services.level().atLeast(FeatureLevel.STEPWISE)) {
+        restoreSnapshots(proceed);
       }
     });
   }
@@ -218,6 +222,46 @@ public final class Compaction {
     } while (after != 0 && proceed.getAsBoolean());
   }
 
+  private void restoreSnapshots(BooleanSupplier proceed) throws AshlarException {
+    long after = 0;
+    do {
+      ChunkCandidates page =
+          services
+              .masters()
+              .query(new ExtentRequest.ListFrozenNarrowChunks(after, PAGE), ChunkCandidates.class);
+      page.chunks().stream()
+          .collect(Collectors.groupingBy(ChunkCandidate::policy, TreeMap::new, Collectors.toList()))
+          .forEach((policy, batch) ->
+              attempt(
+                  proceed,
+                  policy,
+                  () -> {
+                    Relocator relocator =
+                        new Relocator(services, CodeCache.policy(policy), false, _ -> {});
+                    relocate(batch, relocator, proceed);
+                    compacted += relocator.movedBytes() > 0 ? batch.size() : 0;
+                  }));
+      after = page.next();
+    } while (after != 0 && proceed.getAsBoolean());
+  }
+
+  private void relocate(List<ChunkCandidate> batch, Relocator relocator, BooleanSupplier proceed)
+      throws AshlarException {
+    for (ChunkCandidate candidate : batch) {
+      ExtentReply.LiveRanges live =
+          proceed.getAsBoolean()
+              ? Relocator.liveRanges(services.masters(), candidate.group(), candidate.chunk())
+              : null;
+      if (live != null) {
+        StoredChunk chunk = StoredChunk.of(live.chunk());
+        for (ExtentReply.Range range : live.ranges()) {
+          relocator.add(List.of(new Extent(0, range.length(), chunk, range.offset())));
+        }
+      }
+    }
+    relocator.finish();
+  }
+
   /** Empties chunks by relocating their extents. */
   private final class RelocatedChunks implements Chunks {
     @Override
@@ -232,17 +276,7 @@ public final class Compaction {
       Relocator relocator =
           new Relocator(services, CodeCache.policy(batch.getFirst().policy()), true, _ -> {})
               .allowNarrow();
-      for (ChunkCandidate candidate : batch) {
-        ExtentReply.LiveRanges live =
-            Relocator.liveRanges(services.masters(), candidate.group(), candidate.chunk());
-        if (live != null) {
-          StoredChunk chunk = StoredChunk.of(live.chunk());
-          for (ExtentReply.Range range : live.ranges()) {
-            relocator.add(List.of(new Extent(0, range.length(), chunk, range.offset())));
-          }
-        }
-      }
-      relocator.finish();
+      relocate(batch, relocator, () -> true);
     }
   }
 }

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.Extents;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.GetExtents;
 import dev.ashlar.protocol.message.ExtentRequest.GetLiveRanges;
 import dev.ashlar.protocol.message.ExtentRequest.GetUsage;
@@ -84,6 +85,7 @@ public final class ContentService {
         case GetUsage m -> reader.ask(q -> q.usage(m.inode()));
         case ListFileCandidates m -> reader.ask(q -> q.fileCandidates(m));
         case ListChunkCandidates m -> reader.ask(q -> q.chunkCandidates(m));
+        case ExtentRequest.ListFrozenNarrowChunks m -> reader.ask(q -> q.frozenNarrowChunks(m));
         case GetLiveRanges m -> reader.ask(q -> q.liveRanges(m));
         case ScanContent m -> reader.ask(q -> q.scan(m));
         case InspectChunk m -> reader.ask(q -> q.inspect(m));

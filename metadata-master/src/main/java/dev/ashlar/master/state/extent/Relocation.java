@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.AshlarException;
@@ -249,7 +250,13 @@ public final class Relocation {
             && Policies.of(policy).m() >= Policies.of(source).m())) {
       return true;
     }
-    return file != null && file.attr().policy().equals(policy);
+    if (file != null) {
+      return file.attr().policy().equals(policy);
+    }
+    // A snapshot may keep a deleted file for long, so its narrow chunks are re-encoded too.
+    return NarrowPolicy.isNarrow(Policies.of(source))
+        && Policies.of(policy).m() >= Policies.of(source).m()
+        && SnapshotRow.head(c).count() > 0;
   }
 
   private void repoint(ExtentTable table, ExtentRow extent, List<Move> moves) {

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.protocol.NarrowPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -20,15 +21,22 @@ public final class BackupPins {
    * @param id grows with each pin
    * @param nextChunk the backup refers to no chunk with this id or a higher one
    * @param bytes the size of the chunks that are listed under this pin
+   * @param narrowChunks those among them with a narrow code, which cannot be re-encoded
    */
   public record Pin(
-      long id, long backup, long createdNs, long expiresNs, long nextChunk, long bytes) {
+      long id,
+      long backup,
+      long createdNs,
+      long expiresNs,
+      long nextChunk,
+      long bytes,
+      long narrowChunks) {
     public byte[] key() {
       return Table.BACKUP_PINS.key(~id);
     }
 
     public Pin with(long newExpiresNs, long newNextChunk) {
-      return new Pin(id, backup, createdNs, newExpiresNs, newNextChunk, bytes);
+      return new Pin(id, backup, createdNs, newExpiresNs, newNextChunk, bytes, narrowChunks);
     }
   }
 
@@ -43,6 +51,11 @@ public final class BackupPins {
   /** Newest first. */
   public static List<Pin> all(Tables t) {
     return t.all(Pin.class, Table.BACKUP_PINS.key()).stream().map(Tables.Found::row).toList();
+  }
+
+  /** The chunks with a narrow code that only backups refer to. */
+  public static long narrowChunks(Tables t) {
+    return all(t).stream().mapToLong(Pin::narrowChunks).sum();
   }
 
   /** Whether a backup may refer to the present version of a chunk. */
@@ -66,7 +79,9 @@ public final class BackupPins {
                 pin.createdNs,
                 pin.expiresNs,
                 pin.nextChunk,
-                pin.bytes + chunk.storedLength());
+                pin.bytes + chunk.storedLength(),
+                pin.narrowChunks
+                    + (NarrowPolicy.isNarrow(Policies.of(c.policyOf(chunk.group()))) ? 1 : 0));
         pins.set(i, larger);
         c.put(pin.key(), larger);
         c.put(Table.PINNED_CHUNKS.key(pin.id, chunk.chunk(), chunk.group()), new byte[0]);

@@ -1,0 +1,81 @@
+package dev.ashlar.master.query;
+
+import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
+import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Finds the chunks with a narrow code that only snapshots have. Re-encoding the live files does not
+ * reach them.
+ */
+@NullMarked
+final class FrozenNarrowChunks {
+  private final Tables t;
+  private final Retention retention;
+
+  FrozenNarrowChunks(Tables t) {
+    this.t = t;
+    retention = new Retention(t);
+  }
+
+  ChunkCandidates page(long after, int limit) {
+    List<ChunkRow> rows =
+        t.all(GroupRow.class, Table.GROUPS.key()).stream()
+            .map(Tables.Found::row)
+            .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
+            .flatMap(group -> t.chunksOfGroup(group.id(), after + 1, limit).stream())
+            .sorted(Comparator.comparingLong(ChunkRow::chunk))
+            .limit(limit)
+            .toList();
+    List<ChunkCandidate> found = new ArrayList<>();
+    for (ChunkRow row : rows) {
+      retention.users(row.group(), row.chunk(), 1).stream()
+          .filter(SnapshotIds::isFrozen)
+          .forEach(file -> found.add(candidate(row, file)));
+    }
+    return new ChunkCandidates(found, rows.size() < limit ? 0 : rows.getLast().chunk());
+  }
+
+  private ChunkCandidate candidate(ChunkRow row, long file) {
+    ChunkEntry entry = Objects.requireNonNull(t.chunkEntry(row.group(), row.chunk()));
+    return new ChunkCandidate(
+        row.group(),
+        row.chunk(),
+        wanted(file, Policies.of(t.policyOf(row.group()))),
+        entry.storedBytes(),
+        entry.referencedBytes(),
+        entry.references(),
+        entry.pack() != 0);
+  }
+
+  /** The policy of the file. Relocation does not let a deleted file lose parity. */
+  private String wanted(long file, Policy narrow) {
+    InodeRow live = t.inode(SnapshotIds.inode(file));
+    String policy = (live == null ? Inodes.existing(t, file) : live).attr().policy();
+    return live != null || Policies.of(policy).m() >= narrow.m()
+        ? policy
+        : new Policy(
+                narrow.kind(),
+                narrow.k(),
+                narrow.m(),
+                narrow.cellBytes(),
+                narrow.blockBytes() + narrow.cellBytes())
+            .toString();
+  }
+}
