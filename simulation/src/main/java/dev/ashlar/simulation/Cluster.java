@@ -59,6 +59,8 @@ final class Cluster {
   private final List<ServerMachine> servers = new ArrayList<>();
   private final List<Workload> loads = new ArrayList<>();
   private final Map<String, Machine> byName = new LinkedHashMap<>();
+  private final SnapshotWorkload snapshots;
+  private final BackupWorkload backups = new BackupWorkload();
   private final ClientConfig clientConfig;
   private final Random random;
 
@@ -104,6 +106,7 @@ final class Cluster {
             .withMemoryBytes(16 << 20);
     SharingWorkload sharing = new SharingWorkload();
     WriteBackWorkload trees = new WriteBackWorkload();
+    snapshots = new SnapshotWorkload(model, trees);
     for (int i = 1; i <= plan.clients(); i++) {
       List<BiConsumer<AshlarFileSystem, SimWorld>> works = new ArrayList<>();
       for (String part : List.of("", "b")) {
@@ -124,6 +127,13 @@ final class Cluster {
         loads.add(load);
         works.add(
             (fs, world) -> load.share(writeBack ? trees::step : sharing::step, options, fs, world));
+      }
+      if (plan.takesSnapshots()) {
+        Workload load =
+            new Workload(
+                "c" + i + "a", model, plan.policies(), new Random(random.nextLong()), counts);
+        loads.add(load);
+        works.add((fs, world) -> load.administer(snapshots, backups, fs, world));
       }
       // Half of the clients pack even a single small file.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);
@@ -230,6 +240,14 @@ final class Cluster {
 
   List<Workload> loads() {
     return loads;
+  }
+
+  SnapshotWorkload snapshots() {
+    return snapshots;
+  }
+
+  BackupWorkload backups() {
+    return backups;
   }
 
   /** Returns the master state with the highest applied index. */

@@ -4,6 +4,9 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.master.state.table.BackupPins;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
@@ -56,12 +59,14 @@ final class HealthAudit {
   private final AuditClient auditor;
   private final List<Policy> policies;
   private final Random random;
+  private final boolean takesSnapshots;
 
   HealthAudit(Cluster cluster, Scheduler scheduler, AuditClient auditor, Plan plan) {
     this.cluster = cluster;
     this.scheduler = scheduler;
     this.auditor = auditor;
     policies = plan.policies();
+    takesSnapshots = plan.takesSnapshots();
     random = new Random(new SplittableRandom(plan.seed()).nextLong());
   }
 
@@ -92,6 +97,11 @@ final class HealthAudit {
     Set<Chunk> chunks = BlockCensus.committed(cluster);
     BlockCensus census = new BlockCensus(cluster.servers(), chunks);
     census.verify(report.tolerance());
+    try (ReadTxn txn = cluster.newest().store().read()) {
+      if (BackupPins.narrowChunks(new Tables(txn)) > 0) {
+        return null; // they keep their code, which may tolerate less
+      }
+    }
     for (Unit unit : List.of(Unit.DISK, Unit.DOMAIN)) {
       int best =
           policies.stream()
@@ -227,6 +237,10 @@ final class HealthAudit {
       }
     }
     checkDegraded(victims, expectedCode);
+    if (takesSnapshots) { // which then keep a chunk that may have a narrow code
+      require((fs, world) -> cluster.snapshots().create(fs, world, ""));
+      require(cluster.backups()::backUp);
+    }
     require((fs, _) -> {
       try (FileReader reader = fs.reader(file.inode())) {
         ByteBuffer read = ByteBuffer.allocate(content.length);

@@ -3,9 +3,14 @@ package dev.ashlar.simulation;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -24,6 +29,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -80,6 +86,10 @@ final class Invariants {
           return "A large command has left a row in " + table;
         }
       }
+      String fault = snapshotLeftovers(new Tables(txn));
+      if (fault != null) {
+        return fault;
+      }
     }
     Map<Long, BlockStore> stores = new HashMap<>();
     for (ServerMachine s : cluster.servers()) {
@@ -100,7 +110,55 @@ final class Invariants {
         }
       }
     }
-    return checkUnreferenced(needed);
+    String fault = pinnedBlocks(needed);
+    return fault != null ? fault : checkUnreferenced(needed);
+  }
+
+  /** Finds the blocks of the chunks that only backups refer to. */
+  private @Nullable String pinnedBlocks(Set<Place> needed) {
+    try (ReadTxn txn = cluster.newest().store().read()) {
+      Tables t = new Tables(txn);
+      for (byte[] pinned : t.keys(Table.PINNED_CHUNKS.key(), Integer.MAX_VALUE)) {
+        ChunkRow row =
+            Objects.requireNonNull(t.chunkById(Keys.number(pinned, 2), Keys.number(pinned, 1)));
+        Policy policy = Policy.parse(t.policyOf(row.group()));
+        for (int i = 0; i < policy.width(); i++) {
+          BlockKey key = new BlockKey(row.chunk(), row.version(), i);
+          if (BlockLayout.blockLength(policy, row.storedLength(), i) > 0) {
+            Place place = find(key, row.roots()[i]);
+            if (place == null) {
+              return key + " of a backup is on no disk";
+            }
+            needed.add(place);
+          }
+        }
+      }
+    }
+    return null;
+  }
+
+  private static @Nullable String snapshotLeftovers(Tables t) {
+    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
+      return "The usage of the directories is not counted";
+    }
+    List<Table> unused = new ArrayList<>();
+    if (SnapshotRow.head(t).count() == 0) {
+      unused.addAll(
+          List.of(
+              Table.HISTORY,
+              Table.HISTORY_INDEX,
+              Table.RETAINED_FILES,
+              Table.RETIRED_EXTENTS,
+              Table.DELETED_FILES));
+    }
+    if (BackupPins.all(t).isEmpty()) {
+      unused.add(Table.PINNED_CHUNKS);
+    }
+    return unused.stream()
+        .filter(table -> !t.keys(table.key(), 1).isEmpty())
+        .findFirst()
+        .map(table -> "No snapshot or pin needs the rows in " + table)
+        .orElse(null);
   }
 
   private static @Nullable String blocks(
@@ -143,7 +201,7 @@ final class Invariants {
         for (int i = 0; i < policy.width(); i++) {
           BlockKey key = new BlockKey(c.chunk(), c.version(), i);
           boolean empty = BlockLayout.blockLength(policy, c.storedLength(), i) == 0;
-          left += empty || exists(key, c.roots()[i]) ? 1 : 0;
+          left += empty || find(key, c.roots()[i]) != null ? 1 : 0;
         }
         if (left < policy.k()) {
           inodes.add(f.attr().inode());
@@ -159,7 +217,8 @@ final class Invariants {
     return paths;
   }
 
-  private boolean exists(BlockKey key, int root) {
+  /** Returns the place of an intact copy of a block, or null. */
+  private @Nullable Place find(BlockKey key, int root) {
     for (ServerMachine s : cluster.servers()) {
       for (ServerMachine.DiskSlot b : s.slots()) {
         try {
@@ -170,14 +229,14 @@ final class Invariants {
               && info.sealed()
               && info.root() == root
               && store.verify(List.of(key)).isEmpty()) {
-            return true;
+            return new Place(store.diskId(), key);
           }
         } catch (AshlarException e) {
           // not on this disk
         }
       }
     }
-    return false;
+    return null;
   }
 
   /** Looks for unreferenced blocks and unaccounted disk space. */

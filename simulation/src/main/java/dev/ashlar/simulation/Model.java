@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,15 @@ final class Model {
 
   List<SharedHistory> shared() {
     return shared;
+  }
+
+  /** Returns the directory of a client, or as often the empty path of the root. */
+  String randomDirectory(RandomGenerator random) {
+    if (names.isEmpty() || random.nextBoolean()) {
+      return "";
+    }
+    String path = names().get(random.nextInt(names.size())).path();
+    return path.substring(0, path.lastIndexOf('/'));
   }
 
   /** Describes a file that the masters keep although no name refers to it, or returns null. */

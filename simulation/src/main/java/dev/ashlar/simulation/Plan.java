@@ -84,6 +84,13 @@ record Plan(
         seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(subset));
   }
 
+  /**
+   * The other seeds have no snapshots or pins, which would hide chunks that are freed too early.
+   */
+  boolean takesSnapshots() {
+    return seed % 7 < 5;
+  }
+
   /** The length of the part of a round in which faults start. */
   static long windowNs() {
     return WINDOW_NS;

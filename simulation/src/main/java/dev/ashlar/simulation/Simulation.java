@@ -1,5 +1,7 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -180,6 +182,11 @@ final class Simulation {
     if (bad == null || bad > 0) {
       throw new Violation("Not everything can be read though all is well: " + bad);
     }
+    require("read the snapshots", cluster.snapshots()::verifyAll);
+    require("remove the quotas", (fs, _) -> QuotaWorkload.removeAll(fs));
+    if (plan.takesSnapshots()) {
+      require("pin a backup", cluster.backups()::backUp);
+    }
     if (auditor.runJob((fs, world) -> checks.write(fs, world), 120 * S) == null) {
       throw new Violation("Nothing can be written though all is well");
     }
@@ -189,7 +196,25 @@ final class Simulation {
       new JournalDrill(cluster, scheduler, auditor, plan.seed()).run();
       awaitHealed(replace);
     }
+    if (plan.takesSnapshots() && round == plan.rounds() - 1) {
+      require("delete the snapshots", cluster.snapshots()::deleteAll);
+      require("end the pins", (fs, _) -> BackupWorkload.endAllPins(fs));
+      awaitHealed(replace);
+    }
     cluster.loads().forEach(l -> l.setPaused(false));
+  }
+
+  private void require(String action, AuditClient.Job<Boolean> job) {
+    if (!Boolean.TRUE.equals(auditor.runJob(job, 600 * S))) {
+      throw new Violation("A healthy cluster fails to " + action);
+    }
+  }
+
+  private void verifyMetadata() {
+    try (ReadTxn txn = cluster.newest().store().read()) {
+      cluster.backups().verify(new Tables(txn));
+      QuotaWorkload.verifyCounters(new Tables(txn));
+    }
   }
 
   /** Advances time, and checks that the masters never report lost data. */
@@ -200,6 +225,7 @@ final class Simulation {
       if (status != null) {
         requireNoLoss(status.redundancy());
       }
+      verifyMetadata();
       operator.act();
       if (!damage) {
         health.sample();
@@ -262,6 +288,7 @@ final class Simulation {
       }
       scheduler.runUntil(scheduler.nowNs() + 5 * S);
       cluster.repairMachines(replace);
+      verifyMetadata();
       fault = fault(invariants);
       if (fault != null && trace.verbose()) {
         trace.print(scheduler.nowNs(), "not whole: " + fault);
@@ -286,6 +313,7 @@ final class Simulation {
     }
     String fault = model.leakedFile(files);
     fault = fault != null ? fault : operator.finish();
+
     fault = fault != null ? fault : invariants.firstViolation(files);
     return fault != null ? fault : health.unsettled();
   }

@@ -91,15 +91,35 @@ final class Workload {
   /** Like {@link #run}, for a thread that only works on files shared with POSIX semantics. */
   void share(Step step, PosixOptions options, AshlarFileSystem fs, SimWorld world) {
     PosixFileSystem posix = new PosixFileSystem(fs, options);
+    repeat("share", () -> step.run(posix, world), world);
+  }
+
+  /** Like {@link #run}, for a thread that takes snapshots and backups, and sets quotas. */
+  void administer(
+      SnapshotWorkload snapshots, BackupWorkload backups, AshlarFileSystem fs, SimWorld world) {
+    repeat(
+        "administer",
+        () -> {
+          var _ = QuotaWorkload.removeAll(fs);
+          switch (random.nextInt(12)) {
+            case 0 -> QuotaWorkload.step(fs, world, model);
+            case 1, 2 -> backups.step(fs, world);
+            default -> snapshots.step(fs, world);
+          }
+        },
+        world);
+  }
+
+  private void repeat(String operation, Change step, SimWorld world) {
     while (true) {
       busy = false;
       pause(world, random.nextInt(2_000_000_000));
       if (!paused) {
         busy = true;
         try {
-          step.run(posix, world);
+          step.make();
         } catch (AshlarException e) {
-          note(world, "share", e);
+          note(world, operation, e);
         }
       }
     }

@@ -30,6 +30,7 @@ final class WriteBackWorkload {
 
   private static final class Tree {
     final PosixFileSystem writer;
+    final String name;
     final long inode;
 
     /** The size of each file after each operation that has begun. No state occurs twice. */
@@ -40,7 +41,8 @@ final class WriteBackWorkload {
     int durable;
     int lostAfter = Integer.MAX_VALUE;
 
-    Tree(PosixFileSystem writer, long inode) {
+    Tree(PosixFileSystem writer, String name, long inode) {
+      this.name = name;
       this.writer = writer;
       this.inode = inode;
     }
@@ -73,7 +75,8 @@ final class WriteBackWorkload {
   }
 
   private void write(PosixFileSystem posix, SimWorld world) throws AshlarException {
-    Tree tree = new Tree(posix, posix.mkdir(Attr.ROOT, "tree-" + ++lastName, 0755, ROOT).inode());
+    String name = "tree-" + ++lastName;
+    Tree tree = new Tree(posix, name, posix.mkdir(Attr.ROOT, name, 0755, ROOT).inode());
     trees.add(tree);
     world
         .scheduler()
@@ -123,6 +126,40 @@ final class WriteBackWorkload {
     Map<String, Long> seen =
         entries.stream()
             .collect(Collectors.toMap(MasterReply.Entry::name, entry -> entry.attr().size()));
+    int prefix = requirePrefix(tree, seen, durable);
+    if (prefix < acknowledged) {
+      tree.lostAfter = Math.min(tree.lostAfter, prefix);
+    }
+    requireDurable(tree, prefix);
+    if (!entries.isEmpty() && entries.getLast().attr().size() > 0) {
+      checkContent(reader, entries.getLast().attr());
+    }
+  }
+
+  /**
+   * Returns the check for the listing, by path, of a snapshot of the root that begins now. It may
+   * lack acknowledged operations, because a snapshot does not revoke the delegation of a silent
+   * client.
+   */
+  Consumer<Map<String, Attr>> snapshotCheck() {
+    int[] durable = trees.stream().mapToInt(tree -> tree.durable).toArray();
+    return listing -> {
+      for (int i = 0; i < durable.length; i++) {
+        Tree tree = trees.get(i);
+        String directory = "/" + tree.name + "/";
+        Map<String, Long> seen = new TreeMap<>();
+        listing.forEach((path, attr) -> {
+          if (path.startsWith(directory)) {
+            seen.put(path.substring(directory.length()), attr.size());
+          }
+        });
+        requireDurable(tree, requirePrefix(tree, seen, durable[i]));
+      }
+    };
+  }
+
+  /** Returns the number of operations that a listing shows. */
+  private static int requirePrefix(Tree tree, Map<String, Long> seen, int durable) {
     int prefix = tree.states.indexOf(seen);
     if (prefix < durable) {
       throw new Violation(
@@ -135,13 +172,7 @@ final class WriteBackWorkload {
               + " operations of "
               + tree.states);
     }
-    if (prefix < acknowledged) {
-      tree.lostAfter = Math.min(tree.lostAfter, prefix);
-    }
-    requireDurable(tree, prefix);
-    if (!entries.isEmpty() && entries.getLast().attr().size() > 0) {
-      checkContent(reader, entries.getLast().attr());
-    }
+    return prefix;
   }
 
   private static void requireDurable(Tree tree, int prefix) {
