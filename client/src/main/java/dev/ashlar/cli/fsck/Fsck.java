@@ -2,6 +2,7 @@ package dev.ashlar.cli.fsck;
 
 import dev.ashlar.cli.Progress;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
@@ -72,11 +73,12 @@ public final class Fsck implements AutoCloseable {
 
   /**
    * Returns a selection for {@link #run} of all inodes that {@code source} passes to its argument.
+   * It has all their versions, live or in snapshots.
    */
   public LongPredicate select(Consumer<LongConsumer> source) {
     IdSet inodes = new IdSet(scratch);
-    source.accept(inodes::add);
-    return inodes::contains;
+    source.accept(id -> inodes.add(SnapshotIds.inode(id)));
+    return id -> inodes.contains(SnapshotIds.inode(id));
   }
 
   @Override
@@ -98,7 +100,9 @@ public final class Fsck implements AutoCloseable {
     for (ScanContent request = ScanContent.all(PAGE); request != null; ) {
       ContentPage page = cluster.scanContent(request);
       for (FileContent file : page.files()) {
-        if (selected == null || selected.test(file.attr().inode())) {
+        if (selected == null
+            || selected.test(file.attr().inode())
+            || isInSnapshotBelow(path, file)) {
           checkFile(file, verify ? verifier : null);
         }
       }
@@ -161,6 +165,10 @@ public final class Fsck implements AutoCloseable {
       }
       findings.add(problem);
     }
+  }
+
+  private static boolean isInSnapshotBelow(String path, FileContent file) {
+    return SnapshotIds.isFrozen(file.attr().inode()) && file.path().startsWith(path + "/");
   }
 
   private void checkJournals(@Nullable LongPredicate selected) throws IOException {
