@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,7 +14,7 @@ run() {
     "dev.ashlar.cluster.$1" "127.0.0.1:$port" "${@:2}"
 }
 
-if [ "$level" != 4-mount ] && [ "$level" -ge 3 ]; then
+if [[ $level != *-* ]] && [ "$level" -ge 3 ]; then
   # Revoking needs credentials, but the fixture must hold none: they would expire.
   up --secure
   "$ashlar" security revoke stolen --cluster "127.0.0.1:$port" --credentials "$dir/credentials/admin"
@@ -24,6 +24,8 @@ fi
 up
 if [ "$level" = 4-mount ]; then
   run FixtureMount
+elif [ "$level" = 4-snapshots ]; then
+  run FixtureSnapshots
 else
   run FixtureFiles write "$level"
   if [ "$level" -ge 3 ]; then run FixtureJournal; fi

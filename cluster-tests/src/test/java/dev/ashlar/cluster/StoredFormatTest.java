@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.DiskBackups;
 import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
@@ -14,6 +15,7 @@ import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -21,6 +23,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -95,6 +98,24 @@ final class StoredFormatTest {
       cluster.start();
       FixtureMount.verify(fs);
       cluster.run("fsck", "--verify").mustSucceed();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void opensSnapshotsStreamsAndBackupsOnTheDisks(boolean rebooted) throws Exception {
+    unpack("level-4-snapshots", rebooted);
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      FixtureSnapshots.verify(fs);
+      cluster.run("fsck", "--verify").mustSucceed();
+      DiskBackups.download(
+          List.of(cluster.serverAddress(1), cluster.serverAddress(3)),
+          null,
+          dir.resolve("backup"),
+          _ -> {});
+      assertEquals(FeatureLevel.STEPWISE, BackupFile.verify(dir.resolve("backup")).featureLevel());
     }
   }
 
