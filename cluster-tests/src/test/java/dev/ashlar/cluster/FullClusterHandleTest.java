@@ -2,12 +2,16 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -61,5 +65,23 @@ class FullClusterHandleTest {
     ByteBuffer target = ByteBuffer.allocate(RECORD_BYTES);
     fs.read(handle, offset, target);
     return target.array();
+  }
+
+  @Test
+  void aRefusedFsyncIsNotReportedAgainToALaterWriter() throws IOException {
+    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
+        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+        PosixFileSystem posix = new PosixFileSystem(fs)) {
+      fs.quotas().set(Attr.ROOT, 1, 0);
+      OpenFile refused = posix.create(Attr.ROOT, "file", 0644, new Owner(0, 0), true);
+      refused.write(0, ByteBuffer.allocate(RECORD_BYTES));
+      assertThrows(AshlarException.class, refused::sync);
+      assertThrows(AshlarException.class, refused::close);
+      fs.quotas().set(Attr.ROOT, 0, 0);
+      try (OpenFile again = posix.open(refused.inode(), OpenMode.WRITE)) {
+        again.write(0, ByteBuffer.allocate(5));
+        assertEquals(5, again.sync().size());
+      }
+    }
   }
 }

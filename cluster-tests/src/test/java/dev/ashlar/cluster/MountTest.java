@@ -114,6 +114,44 @@ class MountTest {
     rig.sh(remount + "rw; touch c/remounted; findmnt -no options c | grep -q nosuid");
   }
 
+@Test
+void devicesWorkIfFstabOrTheOptionsAllowThem() {
+  mount("c");
+  String remount = Path.of("../bin/mount.ashlar").toAbsolutePath() + " masters:1:/ $PWD/c -o remount,rw";
+  rig.sh("mknod c/null c 1 3; echo masters:1:/ $PWD/c ashlar _netdev,dev 0 0 >fstab");
+  rig.sh("LIBMOUNT_FSTAB=fstab " + remount + "; echo >c/null");
+  rig.mustFail(remount + "; echo >c/null", "Permission denied");
+  rig.sh(remount + ",allow_dev; echo >c/null");
+}
+
+  @Test
+  void snapshotsAreHiddenAndReadOnly() {
+    rig.sh(
+        "mkdir -p a/kept/sub; seq 50000 >a/kept/sub/file; ln -s sub/file a/kept/link; cp -a a/kept original");
+    cluster.run("snapshot", "create", "/kept@s").mustSucceed();
+    assertEquals(".\n..\n", rig.sh("rm -r a/kept/*; ls -a b/kept"));
+    rig.mustFail("touch b/kept/.snapshots/s/new", "Read-only file system");
+    rig.mustFail("echo x >>b/kept/.snapshots/s/sub/file", "Read-only file system");
+    rig.sh("cd b/kept/.snapshots/s/sub; [ $(pwd -P) = $PWD ]; flock -s file true");
+    rig.sh("cp -a b/kept/.snapshots/s/. b/kept/; diff -r original a/kept");
+    cluster.run("snapshot", "rm", "/kept@s").mustSucceed();
+    rig.mustFail("cat b/kept/.snapshots/s/sub/file", "No such file");
+  }
+
+  @Test
+  void aQuotaShowsInDfAndStopsAWriter() {
+    rig.sh("mkdir a/limited");
+    cluster.run("quota", "set", "/limited", "--bytes", "4m", "--files", "3").mustSucceed();
+    rig.sh("head -c 1M /dev/urandom >a/limited/small");
+    assertEquals(
+        "4096 3072 3 2\n",
+        rig.sh("echo $(df --output=size,avail,itotal,iavail b/limited/small | tail -n 1)"));
+    rig.mustFail(
+        "dd if=/dev/zero of=a/limited/large bs=1M count=2000 conv=fsync", "Disk quota exceeded");
+    rig.sh("rm a/limited/large; cp a/limited/small a/limited/second; mkdir a/limited/third");
+    rig.mustFail("touch b/limited/fourth", "Disk quota exceeded");
+  }
+
   @Test
   void readOnlySubtreeAndRefusals() throws IOException {
     rig.sh("mkdir a/sub; echo text >a/sub/file");

@@ -235,6 +235,15 @@ class WriteBackTest {
   }
 
   @Test
+  void aLinkToALargeFileKeepsTheDelegation() throws Exception {
+    long root = a.mkdir(dir, "root", 0755, USER).inode();
+    String text = "x".repeat(3 << 20);
+    assertEquals(text.length(), a.link(put(a, root, "large", text), root, "link").size());
+    assertTrue(a.isDelegated(root));
+    assertEquals(describe(a, root), describe(b, root));
+  }
+
+  @Test
   void openFilesOutliveARecallGrowthAndTheirNames() throws Exception {
     long root = a.mkdir(dir, "root", 0755, USER).inode();
     try (OpenFile recalled = a.create(root, "recalled", 0644, USER, true);

@@ -1,0 +1,182 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.DiskBackups;
+import dev.ashlar.master.backup.BackupFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.BlockDevice;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The loss of all masters, with only the backups on the disks left. */
+@Tag("extended")
+class DiskRecoveryTest {
+  private static final int SIZE = 16 << 20;
+  private static final VolumeName VOLUME = new VolumeName("busy", "");
+
+  @TempDir Path dir;
+
+  private static Volumes volumes(AshlarFileSystem fs) {
+    return new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  }
+
+  private static void overwrite(BlockDevice device, int generation) throws AshlarException {
+    device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(generation, SIZE)));
+    device.flush();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aBusyVolumeReturnsAsOfTheBackupWithADiskMissing(boolean secure) throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, secure ? 1 : 3, 4)) {
+      if (secure) {
+        cluster.secure();
+      }
+      String credentials = "--credentials=" + (secure ? dir.resolve("credentials-admin") : "");
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        FixtureFiles.put(fs, "deleted", FixtureFiles.bytes(7, 200_000), "");
+        volumes(fs).create(VOLUME, SIZE, "");
+        try (AttachedVolume device =
+            volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          for (int generation = 1; generation <= 3; generation++) {
+            overwrite(device, generation);
+            cluster.run("metadata", "backup", credentials).mustSucceed();
+          }
+          fs.unlink(Attr.ROOT, "deleted");
+          for (int generation = 4; generation <= 9; generation++) {
+            overwrite(device, generation);
+          }
+        }
+        assertEquals(2, fs.admin().protection().backups().size());
+        InProcessCluster.await(
+            "the cleaner to drop what the backup names",
+            () -> fs.admin().protection().pins().getFirst().bytes() > SIZE);
+      }
+      String servers =
+          IntStream.rangeClosed(1, 4)
+              .mapToObj(cluster::serverAddress)
+              .collect(Collectors.joining(","));
+      cluster.stopMasters();
+      LocalCluster.deleteTree(dir.resolve("masters"));
+      cluster.stopServer(1);
+      for (int i = 1; i <= cluster.addresses().size(); i++) {
+        Shell.ashlar(
+                VolumeRig.LIMIT,
+                "metadata",
+                "recover",
+                "--servers",
+                servers,
+                "--dir",
+                cluster.masterDir(i).toString(),
+                credentials)
+            .mustSucceed();
+      }
+
+      cluster.start();
+      cluster.run("metadata", "accept", "--yes", credentials).mustSucceed();
+      cluster.run("metadata", "purge", "--yes", credentials).mustSucceed();
+      try (AshlarFileSystem fs = cluster.connect();
+          AttachedVolume device = volumes(fs).attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        FixtureFiles.expect(fs, "deleted", FixtureFiles.bytes(7, 200_000));
+        ByteBuffer content = ByteBuffer.allocate(SIZE);
+        device.read(0, content);
+        assertArrayEquals(FixtureFiles.bytes(3, SIZE), content.array());
+        overwrite(device, 10);
+      }
+      DiskBackups.download(
+          List.of(servers.split(",", -1)),
+          cluster.credentials("admin", IdentityRole.ADMIN),
+          dir.resolve("again"),
+          _ -> {});
+      assertEquals(2, BackupFile.verify(dir.resolve("again")).files());
+    }
+  }
+
+  @Test
+  void aLocalClusterBacksItselfUpFollowsSchedulesAndRecoversWhileStopped() throws IOException {
+    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--backup-every", "2s")) {
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        FixtureFiles.put(fs, "file", FixtureFiles.bytes(1, 200_000), "");
+        volumes(fs).create(VOLUME, SIZE, "");
+        cluster.run("snapshot", "schedule", "/", "--every", "1s", "--keep", "2").mustSucceed();
+        cluster.run("volume", "schedule", "busy", "--every", "1s", "--keep", "2").mustSucceed();
+        Set<String> seen = new HashSet<>();
+        InProcessCluster.await(
+            "old snapshots to be replaced",
+            () -> {
+              List<String> names =
+                  Stream.concat(
+                          fs.snapshots().list(0).stream().map(TreeReply.Snapshot::name),
+                          volumes(fs).names().stream().map(VolumeName::toString))
+                      .toList();
+              seen.addAll(names);
+              return seen.size() >= 9 && names.size() == 5;
+            });
+        cluster.run("snapshot", "schedule", "/", "--off").mustSucceed();
+        long now = System.currentTimeMillis();
+        InProcessCluster.await(
+            "a backup",
+            () ->
+                fs.admin().protection().backups().stream()
+                        .filter(backup -> backup.info().timeMs() > now)
+                        .count()
+                    == 2);
+      }
+      cluster.down();
+      LocalCluster.deleteTree(cluster.dir().resolve("masters"));
+      assertTrue(cluster.tryUp(List.of()).err().contains("metadata recover"));
+      Shell.ashlar(VolumeRig.LIMIT, "metadata", "recover", "--dir", cluster.dir().toString())
+          .mustSucceed();
+      cluster.up();
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        FixtureFiles.expect(fs, "file", FixtureFiles.bytes(1, 200_000));
+        assertEquals(
+            List.of("busy"),
+            fs.snapshots().schedules().stream().map(TreeReply.Schedule::volume).toList());
+      }
+    }
+  }
+
+  @Test
+  void aFullClusterGivesUpItsPinAndSaysSo() throws IOException {
+    byte[] content = FixtureFiles.bytes(1, 60 << 20);
+    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
+        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      FixtureFiles.put(fs, "old", content, "");
+      cluster
+          .run("metadata", "backup", dir.resolve("backup").toString(), "--pin", "7d")
+          .mustSucceed();
+      fs.unlink(Attr.ROOT, "old");
+      InProcessCluster.await(
+          "the pinned space", () -> fs.admin().protection().pinnedBytes() >= content.length);
+      FixtureFiles.put(fs, "new", content, "");
+      assertTrue(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
+    }
+  }
+}

@@ -1,0 +1,308 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Replicator;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.StreamReader;
+import dev.ashlar.replication.StreamWriter;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CancellationException;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Streams and restores of randomly changed trees, through the library. */
+@Tag("extended")
+class TreeReplicationTest {
+  @TempDir static Path clusterDir;
+  private static InProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static PosixFileSystem posix;
+  private static int tests;
+
+  private final Random random = Seed.of(TreeReplicationTest.class).random();
+  private final String top = "/t" + ++tests;
+  private RandomTree tree;
+  private Replica source;
+  private Replica copy;
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(clusterDir, 1, 3);
+    cluster.start();
+    fs = cluster.connect();
+    posix = new PosixFileSystem(fs);
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    try (var _ = cluster;
+        var _ = fs) {
+      posix.close();
+    }
+  }
+
+  @BeforeEach
+  void createTree() throws IOException {
+    tree = new RandomTree(fs, posix, fs.mkdirs(top + "/source", 0755).inode(), random);
+    source = replica("/source");
+    copy = replica("/copy");
+    tree.change(60);
+  }
+
+  private Replica replica(String path) {
+    return new DirectoryReplica(fs, RealWorld.INSTANCE, top + path, _ -> {});
+  }
+
+  private List<String> describe(String path) throws IOException {
+    return RandomTree.describe(fs, fs.resolve(top + path).attr().inode());
+  }
+
+  private static void put(long directory, String name, int length) throws IOException {
+    try (OpenFile file = posix.create(directory, name, 0644, new Owner(0, 0), true)) {
+      file.append(ByteBuffer.wrap(FixtureFiles.bytes(1, length)));
+    }
+  }
+
+  private List<Change> changes(Replica.Point base, Replica.Point snapshot) throws IOException {
+    List<Change> changes = new ArrayList<>(List.of(source.header(base, snapshot)));
+    source.send(base, snapshot, changes::add);
+    return changes;
+  }
+
+  private static byte[] encode(List<Change> changes) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    StreamWriter writer = new StreamWriter(bytes);
+    for (Change change : changes) {
+      writer.accept(change);
+    }
+    return bytes.toByteArray();
+  }
+
+  private void receive(byte[] stream, boolean force) throws IOException {
+    copy.receive(new StreamReader(new ByteArrayInputStream(stream)), force, _ -> {});
+  }
+
+  private Replica.Point transfer(Replica.Point base, String name) throws IOException {
+    Replica.Point snapshot = source.snapshot(name, true);
+    receive(encode(changes(base, snapshot)), false);
+    return snapshot;
+  }
+
+  @Test
+  void aCopyFollowsEveryChange() throws IOException {
+    List<List<String>> states = new ArrayList<>();
+    Replica.Point base = null;
+    for (int round = 0; round < 12; round++) {
+      states.add(describe("/source"));
+      base = transfer(base, "s" + round);
+      assertEquals(states.getLast(), describe("/copy"));
+      tree.change(30);
+    }
+    for (int round = 0; round < states.size(); round++) {
+      assertEquals(states.get(round), describe("/source/.snapshots/s" + round));
+      assertEquals(states.get(round), describe("/copy/.snapshots/s" + round));
+    }
+  }
+
+  @Test
+  void aRestoreReturnsToAnySnapshotAndKeepsWhatItReplaces() throws IOException {
+    List<TreeReply.Snapshot> snapshots = new ArrayList<>();
+    for (int round = 0; round < 8; round++) {
+      snapshots.add(fs.snapshots().create(tree.root(), "s" + round));
+      tree.change(30);
+      List<String> before = describe("/source");
+      TreeReply.Snapshot wanted = snapshots.get(random.nextInt(snapshots.size()));
+      Restorer.restore(fs, RealWorld.INSTANCE, wanted, List.of(), snapshots::add);
+      assertEquals(RandomTree.describe(fs, wanted.root()), describe("/source"));
+      assertEquals(before, RandomTree.describe(fs, snapshots.getLast().root()));
+    }
+  }
+
+  @Test
+  void aRenameSendsNoData() throws IOException {
+    long directory = fs.mkdirs(top + "/source/old", 0755).inode();
+    put(directory, "large", 2_000_000);
+    Replica.Point base = transfer(null, "a");
+    fs.rename(directory, "large", tree.root(), "moved", true, false);
+    fs.rename(tree.root(), "old", tree.root(), "new", true, false);
+    byte[] stream = encode(changes(base, source.snapshot("b", true)));
+    assertTrue(stream.length < 1_000, stream.length + " bytes");
+    receive(stream, false);
+    assertEquals(describe("/source"), describe("/copy"));
+  }
+
+  @Test
+  void aTruncatedOrDamagedStreamLeavesTheLastGoodState() throws IOException {
+    Replica.Point base = transfer(null, "a");
+    List<String> good = describe("/copy");
+    tree.change(50);
+    byte[] stream = encode(changes(base, source.snapshot("b", true)));
+    for (int round = 0; round < 12; round++) {
+      int at = random.nextInt(stream.length);
+      byte[] bad = Arrays.copyOf(stream, round % 2 == 0 ? at : stream.length);
+      if (at < bad.length) {
+        bad[at] ^= (byte) (1 << random.nextInt(8));
+      }
+      assertThrows(AshlarException.class, () -> receive(bad, false));
+      assertEquals(good, describe("/copy"));
+      assertEquals(
+          List.of("a"),
+          fs.snapshots().list(fs.resolve(top + "/copy").attr().inode()).stream()
+              .map(TreeReply.Snapshot::name)
+              .toList());
+    }
+    receive(stream, false);
+    assertEquals(describe("/source"), describe("/copy"));
+  }
+
+  @Test
+  void aWrongBaseOrAChangedCopyIsRefused() throws IOException {
+    Replica.Point first = transfer(null, "a");
+    tree.change(20);
+    Replica.Point second = source.snapshot("b", true);
+    byte[] skipping = encode(changes(second, source.snapshot("c", true)));
+    assertEquals(
+        ErrorCode.CONFLICT,
+        assertThrows(AshlarException.class, () -> receive(skipping, true)).code());
+
+    fs.mkdirs(top + "/copy/local", 0755);
+    List<String> changed = describe("/copy");
+    byte[] next = encode(changes(first, second));
+    assertEquals(
+        ErrorCode.CONFLICT, assertThrows(AshlarException.class, () -> receive(next, false)).code());
+    assertEquals(changed, describe("/copy"));
+    receive(next, true);
+    assertEquals(describe("/source"), describe("/copy"));
+    assertEquals(changed, describe("/copy/.snapshots/" + copy.snapshots().get(1).name()));
+  }
+
+  @Test
+  void replicationResumesAfterAnInterruptionAtAnyRecord() throws IOException {
+    int interruptions = 0;
+    for (int round = 0; round < 6; round++) {
+      for (boolean done = false; !done; ) {
+        int[] left = {random.nextInt(40) + 10 * interruptions};
+        try {
+          new Replicator(
+                  RealWorld.INSTANCE,
+                  source,
+                  copy,
+                  "test",
+                  2,
+                  _ -> {
+                    if (left[0]-- == 0) {
+                      throw new CancellationException();
+                    }
+                  })
+              .round(false, true);
+          done = true;
+        } catch (CancellationException e) {
+          interruptions++;
+        }
+      }
+      assertEquals(describe("/source"), describe("/copy"));
+      assertEquals(1, source.snapshots().size());
+      assertTrue(copy.snapshots().size() <= 2);
+      tree.change(40);
+    }
+    assertTrue(interruptions > 0);
+  }
+
+  /** The checksums of these streams are right, so that the records reach the receiver. */
+  @Test
+  void noStreamWritesOutsideItsDirectory() throws IOException {
+    put(fs.mkdirs(top + "/outside", 0755).inode(), "file", 9);
+    fs.symlink(tree.root(), "out", top + "/outside");
+    fs.symlink(tree.root(), "outfile", "../outside/file");
+    Replica.Point base = transfer(null, "a");
+    tree.change(30);
+    List<Change> valid = changes(base, source.snapshot("b", true));
+    List<String> outside = describe("/outside");
+    List<String> good = describe("/copy");
+    for (int round = 0; round < 40; round++) {
+      List<Change> mutated = new ArrayList<>(valid);
+      mutated.set(0, new Change.Header("f" + round, round, "a", base.guid(), 0));
+      for (int i = random.nextInt(3); i >= 0; i--) {
+        mutated.addAll(1 + random.nextInt(mutated.size() - 1), strayRecords(valid));
+      }
+      try {
+        receive(encode(mutated), true);
+        good = describe("/copy");
+      } catch (AshlarException e) {
+        assertNotEquals(ErrorCode.INTERNAL, e.code(), e::toString);
+        List<String> now = describe("/copy");
+        assertTrue(now.equals(good) || now.equals(describe("/copy/.snapshots/a")), e::toString);
+        good = now;
+      }
+      assertEquals(outside, describe("/outside"));
+    }
+    assertEquals(
+        List.of("copy", "outside", "source"),
+        fs.stream(fs.resolve(top).attr().inode()).map(MasterReply.Entry::name).toList());
+  }
+
+  private List<Change> strayRecords(List<Change> valid) {
+    List<String> paths =
+        List.of(
+            "..",
+            "/..",
+            "/../outside",
+            "/../outside/file",
+            "/out",
+            "/out/file",
+            "/outfile",
+            "out/x",
+            "/.snapshots",
+            "/.snapshots/a/out",
+            ".",
+            "",
+            "/",
+            "x\0",
+            top + "/outside");
+    String path = paths.get(random.nextInt(paths.size()));
+    Change.Metadata file = new Change.Metadata(0100666, 7, 7, 1, 3, 0, "", "", List.of());
+    Change data = new Change.Data(0, new byte[] {1, 2, 3});
+    return switch (random.nextInt(7)) {
+      case 0 ->
+          List.of(
+              new Change.Enter(path),
+              new Change.Create("planted", file, 0),
+              data,
+              new Change.Close());
+      case 1 -> List.of(new Change.Create(path, file, 0), data, new Change.Close());
+      case 2 -> List.of(new Change.Update(path, file), data, new Change.Close());
+      case 3 -> List.of(new Change.Detach(path, random.nextBoolean()));
+      case 4 -> List.of(new Change.Attach("taken", path));
+      case 5 -> List.of(new Change.Link(path, random.nextInt(3)));
+      default -> List.of(valid.get(1 + random.nextInt(valid.size() - 1)));
+    };
+  }
+}

@@ -1,0 +1,250 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Replicator;
+import dev.ashlar.replication.StreamReader;
+import dev.ashlar.replication.StreamWriter;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeDiff;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.MapComparison;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Differences and streams of randomly written volumes, through the library. */
+@Tag("extended")
+class VolumeReplicationTest {
+  private static final int BLOCK = 4096;
+  private static final int SIZE = 24 << 20;
+
+  @TempDir static Path clusterDir;
+  private static InProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static Volumes volumes;
+  private static int tests;
+
+  private final Random random = Seed.of(VolumeReplicationTest.class).random();
+  private final VolumeName name = new VolumeName("v" + ++tests, "");
+  private final VolumeName copyName = new VolumeName(name + "-copy", "");
+  private final Replica source = volumes.replica(name, _ -> {});
+  private final Replica copy = volumes.replica(copyName, _ -> {});
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(clusterDir, 1, 3);
+    cluster.start();
+    fs = cluster.connect();
+    volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  }
+
+  @AfterAll
+  static void stop() {
+    fs.close();
+    cluster.close();
+  }
+
+  @BeforeEach
+  void createVolume() throws IOException {
+    volumes.create(name, SIZE, "");
+    write(name, 2_000); // enough for a map of two levels
+  }
+
+  /** Returns the blocks that were touched. */
+  private BitSet write(VolumeName volume, int count) throws IOException {
+    BitSet touched = new BitSet();
+    try (AttachedVolume device = volumes.attach(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      for (int i = 0; i < count; i++) {
+        int block = random.nextInt((int) (device.size() / BLOCK) - 2);
+        int blocks = 1 + random.nextInt(2);
+        touched.set(block, block + blocks);
+        if (random.nextInt(5) == 0) {
+          device.trim((long) block * BLOCK, (long) blocks * BLOCK);
+        } else {
+          device.write(
+              (long) block * BLOCK,
+              ByteBuffer.wrap(FixtureFiles.bytes(random.nextInt(), blocks * BLOCK)));
+        }
+      }
+    }
+    return touched;
+  }
+
+  private static byte[] content(String volume) throws IOException {
+    try (AttachedVolume device =
+        volumes.attachReadOnly(VolumeName.parse(volume), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      ByteBuffer all = ByteBuffer.allocate((int) device.size());
+      device.read(0, all);
+      return all.array();
+    }
+  }
+
+  /** Checks that the difference has every block whose content differs. */
+  private static BitSet changedBlocks(String before, String after) throws IOException {
+    BitSet changed = new BitSet();
+    try (VolumeDiff diff = volumes.diff(VolumeName.parse(before), VolumeName.parse(after))) {
+      for (long at = 0; at < diff.size(); ) {
+        MapComparison.Run run = diff.run(at, diff.size() - at);
+        changed.set((int) (at / BLOCK), (int) ((at + run.length()) / BLOCK), run.changed());
+        at += run.length();
+      }
+    }
+    byte[] a = content(before);
+    byte[] b = content(after);
+    for (int at = 0; at < SIZE; at += BLOCK) {
+      assertTrue(
+          changed.get(at / BLOCK) || Arrays.equals(a, at, at + BLOCK, b, at, at + BLOCK),
+          "offset " + at);
+    }
+    return changed;
+  }
+
+  private byte[] stream(Replica.Point base, Replica.Point snapshot) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    StreamWriter writer = new StreamWriter(bytes);
+    writer.accept(source.header(base, snapshot));
+    source.send(base, snapshot, writer);
+    return bytes.toByteArray();
+  }
+
+  private void receive(byte[] stream, boolean force) throws IOException {
+    copy.receive(new StreamReader(new ByteArrayInputStream(stream)), force, _ -> {});
+  }
+
+  @Test
+  void aDifferenceHasWhatChangedAlsoAcrossARollbackAndBetweenClones() throws IOException {
+    source.snapshot("a", true);
+    BitSet touched = write(name, 5);
+    source.snapshot("b", true);
+    BitSet changed = changedBlocks(name + "@a", name + "@b");
+    changed.andNot(touched);
+    assertEquals(new BitSet(), changed);
+
+    volumes.cloneSnapshot(VolumeName.parse(name + "@a"), copyName);
+    write(copyName, 5);
+    assertTrue(changedBlocks(name + "@b", copyName.toString()).cardinality() <= 20);
+
+    volumes.rollback(VolumeName.parse(name + "@a"));
+    write(name, 5);
+    assertTrue(changedBlocks(name + "@b", name.toString()).cardinality() <= 20);
+  }
+
+  @Test
+  void aCopyFollowsWritesAndSizes() throws IOException {
+    Replica.Point base = null;
+    for (long size : new long[] {SIZE, SIZE / 2 + 512, 2L * SIZE, SIZE}) {
+      volumes.resize(name, size, true);
+      write(name, 50);
+      Replica.Point next = source.snapshot("s" + source.snapshots().size(), true);
+      receive(stream(base, next), false);
+      assertArrayEquals(content(name.toString()), content(copyName.toString()));
+      assertArrayEquals(content(name.toString()), content(copyName + "@" + next.name()));
+      assertEquals(volumes.info(name).usedBytes(), volumes.info(copyName).usedBytes());
+      base = next;
+    }
+  }
+
+  @Test
+  void aBadStreamOrAChangedCopyLosesNothing() throws IOException {
+    Replica.Point first = source.snapshot("a", true);
+    write(name, 50);
+    byte[] changes = stream(first, source.snapshot("b", true));
+    assertEquals(
+        ErrorCode.CONFLICT,
+        assertThrows(AshlarException.class, () -> receive(changes, true)).code());
+    receive(stream(null, first), false);
+    assertEquals(
+        ErrorCode.CORRUPT,
+        assertThrows(
+                AshlarException.class,
+                () -> receive(Arrays.copyOf(changes, changes.length - 1), false))
+            .code());
+    assertArrayEquals(content(name + "@a"), content(copyName.toString()));
+    assertEquals(1, volumes.info(copyName).snapshots().size());
+
+    write(copyName, 5);
+    byte[] changed = content(copyName.toString());
+    assertEquals(
+        ErrorCode.CONFLICT,
+        assertThrows(AshlarException.class, () -> receive(changes, false)).code());
+    receive(changes, true);
+    assertArrayEquals(content(name + "@b"), content(copyName.toString()));
+    assertArrayEquals(changed, content(copyName + "@" + copy.snapshots().get(1).name()));
+  }
+
+  @Test
+  void anInterruptedTransferSendsOnlyTheRest() throws IOException {
+    volumes.resize(name, 128 << 20, false);
+    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      device.write(SIZE, ByteBuffer.wrap(FixtureFiles.bytes(1, 70 << 20)));
+    }
+    AtomicLong sent = new AtomicLong();
+    Replicator interrupted =
+        new Replicator(
+            RealWorld.INSTANCE,
+            source,
+            copy,
+            "test",
+            2,
+            change -> {
+              if (sent.addAndGet(change.dataBytes()) > 70 << 20) {
+                throw new CancellationException();
+              }
+            });
+    assertThrows(CancellationException.class, () -> interrupted.round(false, true));
+    assertEquals(List.of(), copy.snapshots());
+    sent.set(0);
+    interrupted.round(false, true);
+    assertTrue(sent.get() < 30 << 20, sent + " bytes");
+    assertArrayEquals(content(name.toString()), content(copyName.toString()));
+  }
+
+  @Test
+  void aSnapshotOfAllVolumesCanBeReadClonedAndRolledBackTo() throws IOException {
+    long directory = fs.resolve("/.volumes").attr().inode();
+    byte[] frozen;
+    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(2, BLOCK)));
+      device.flush();
+      fs.snapshots().create(directory, "group");
+      frozen = new byte[SIZE];
+      device.read(0, ByteBuffer.wrap(frozen));
+      device.trim(0, SIZE);
+    }
+    VolumeName snapshot = VolumeName.parse(name + "@group");
+    assertArrayEquals(frozen, content(snapshot.toString()));
+    assertEquals(
+        ErrorCode.INVALID,
+        assertThrows(AshlarException.class, () -> volumes.remove(snapshot)).code());
+    volumes.cloneSnapshot(snapshot, copyName);
+    volumes.rollback(snapshot);
+    fs.snapshots().delete(directory, "group");
+    assertArrayEquals(frozen, content(copyName.toString()));
+    assertArrayEquals(frozen, content(name.toString()));
+  }
+}
