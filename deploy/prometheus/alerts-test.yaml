@@ -163,3 +163,44 @@ tests:
           - exp_labels: {severity: warning, instance: h1}
             exp_annotations:
               summary: "The certificate of h1 expires within 14 days. Run 'ashlar security renew'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_quota_used_bytes{inode="2", path="/a"}', values: 90x30 91x30}
+      - {series: 'ashlar_quota_limit_bytes{inode="2", path="/a"}', values: 100x61}
+      - {series: 'ashlar_quota_used_files{inode="2", path="/a"}', values: 5000x61}
+      - {series: 'ashlar_quota_used_files{inode="3"}', values: 1x30 10x30}
+      - {series: 'ashlar_quota_limit_files{inode="3"}', values: 10x61}
+    alert_rule_test:
+      - {alertname: AshlarQuotaNearlyFull, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarQuotaNearlyFull
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, inode: "2", path: /a}
+            exp_annotations:
+              summary: "/a uses over 90% of its quota. Run 'ashlar quota list'."
+          - exp_labels: {severity: warning, inode: "3"}
+            exp_annotations:
+              summary: "A directory uses over 90% of its quota. Run 'ashlar quota list'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_health_reasons{code="BACKUP_OLD", level="WARN"}', values: _x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarBackupOld, eval_time: 29m, exp_alerts: []}
+      - {alertname: AshlarHealthWarning, eval_time: 55m, exp_alerts: []}
+      - alertname: AshlarBackupOld
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: BACKUP_OLD, level: WARN}
+            exp_annotations:
+              summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_replication_lag_seconds{source="/a"}', values: 1800+60x60}
+    alert_rule_test:
+      - {alertname: AshlarReplicationLag, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarReplicationLag
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, source: /a}
+            exp_annotations:
+              summary: "The copy of /a is over an hour behind. Check the output of 'ashlar replicate'."

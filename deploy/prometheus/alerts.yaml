@@ -42,7 +42,7 @@ groups:
       - alert: AshlarHealthWarning
         expr: >
           max without (instance, pod) (ashlar_health_reasons{level="WARN",
-          code!~"MASTER_DOWN|SERVER_DOWN|SERVER_UNREACHABLE|SERVER_IN_MAINTENANCE"}) > 0
+          code!~"MASTER_DOWN|SERVER_DOWN|SERVER_UNREACHABLE|SERVER_IN_MAINTENANCE|BACKUP_OLD"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -65,6 +65,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Less than 15% of the usable capacity is free. Add disks or delete data."
+      - alert: AshlarQuotaNearlyFull
+        expr: >
+          max without (instance, pod) (ashlar_quota_used_bytes / ashlar_quota_limit_bytes) > 0.9
+          or max without (instance, pod) (ashlar_quota_used_files / ashlar_quota_limit_files) > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.path \"A directory\" }} uses over 90% of its quota. Run 'ashlar quota list'."
+      - alert: AshlarBackupOld
+        # The leader knows the configured interval, so this rule needs no threshold of its own.
+        expr: max without (instance, pod) (ashlar_health_reasons{code="BACKUP_OLD"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
+      - alert: AshlarReplicationLag
+        expr: ashlar_replication_lag_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.source }} is over an hour behind. Check the output of 'ashlar replicate'."
       - alert: AshlarDamagedBlocks
         expr: max without (instance, pod) (ashlar_scrub_damaged_blocks) > 0
         labels: {severity: warning}

@@ -7,6 +7,8 @@ scrape_configs:
     static_configs:
       - targets: [host1.example.com:7429, host2.example.com:7429, host3.example.com:7429]
       - targets: [host1.example.com:7439, host2.example.com:7439, host3.example.com:7439]
+      # Each 'ashlar replicate --http', gateway and mount is a target too:
+      # - targets: [host1.example.com:7449]
     # For a secure cluster, with a directory from 'ashlar security issue':
     # scheme: https
     # tls_config:

@@ -14,6 +14,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -55,6 +56,7 @@ class MonitoringTest {
   private static final int SERVERS = 3;
   private static final int NBD = MASTERS + SERVERS;
   private static final int MOUNT = NBD + 1;
+  private static final int REPLICATE = MOUNT + 1;
 
   @TempDir static Path dir;
   private static HttpClient http;
@@ -80,6 +82,14 @@ class MonitoringTest {
       }
       new Volumes(fs, RealWorld.INSTANCE, "test", LIMIT)
           .create(VolumeName.parse("db"), 64 << 20, "");
+      long project = fs.mkdirs("/projects/" + MARKUP, 0755).inode();
+      fs.mknod(project, "report", 0644, "");
+      fs.quotas().set(project, 1 << 20, 10);
+      fs.snapshots()
+          .schedule(new TreeCommand.SetSchedule(project, "", Duration.ofDays(7).toMillis(), 24));
+      for (int i = 0; i < 102; i++) {
+        fs.snapshots().create(project, "s" + i);
+      }
       follower = fs.admin().status().leader().equals("master-1") ? 1 : 0;
     }
   }
@@ -213,6 +223,29 @@ class MonitoringTest {
 
   @Test
   @Order(6)
+  void snapshotsQuotasAndBackupAgeAreShown() throws Exception {
+    open("quotas");
+    browser.awaitText("tbody", MARKUP);
+    browser.awaitText("tbody", "0 B of 1 MiB");
+    browser.awaitText("tbody", "1 of 10");
+    assertEquals(0, browser.count("main img"));
+    cluster.run("metadata", "backup").mustSucceed();
+    open("snapshots");
+    browser.awaitText(".tiles", " ago");
+    browser.awaitText("[aria-label=Snapshots]", MARKUP);
+    browser.awaitText("[aria-label=Schedules]", MARKUP);
+    browser.awaitText("[aria-label=Schedules]", "7 days");
+    assertEquals(0, browser.count("main img"));
+    assertEquals(100, browser.count("[aria-label=Snapshots] tbody tr"));
+    browser.enter("[rel=next]", "");
+    browser.awaitText("[aria-label=Snapshots]", "s0");
+    browser.enter("[aria-label=Snapshots] td:nth-child(2) a", "");
+    browser.awaitText(".entry.file", "report");
+    assertEquals(400, get(follower, "/api/snapshots?schedules=-1").statusCode());
+  }
+
+  @Test
+  @Order(7)
   void contentPolicyAndHostCheckApply() throws Exception {
     open("overview");
     assertEquals(
@@ -232,7 +265,7 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(7)
+  @Order(8)
   void metricsAreValidAndCoverRulesDashboardAndManual() throws Exception {
     assumeTrue(
         Files.isWritable(Path.of("/dev/fuse")) || "true".equals(System.getenv("CI")),
@@ -243,9 +276,16 @@ class MonitoringTest {
     List<Process> gateways =
         List.of(
             startGateway(NBD, "nbd", "--socket", dir + "/nbd"),
-            startGateway(MOUNT, "mount", mountPoint.toString(), "--foreground"));
+            startGateway(MOUNT, "mount", mountPoint.toString(), "--foreground"),
+            startGateway(
+                REPLICATE,
+                "replicate",
+                "/many",
+                "--as=/many-copy",
+                "--to=" + cluster.address(),
+                "--every=1h"));
     try {
-      IntStream.rangeClosed(0, MOUNT).forEach(process -> awaitReadiness(process, 200));
+      IntStream.rangeClosed(0, REPLICATE).forEach(process -> awaitReadiness(process, 200));
       run(nbdcopy, "--flush", data.toString(), "nbd+unix:///db?socket=" + dir + "/nbd");
       Await.until(
           "writes appear in the chart",
@@ -256,6 +296,10 @@ class MonitoringTest {
                 .body()
                 .matches(".*\"history\":.*\"writeRate\":[1-9].*");
           });
+      Await.until(
+          "replicate exports its metrics",
+          LIMIT,
+          () -> get(REPLICATE, "/metrics").body().contains("ashlar_replication_"));
       List<String> samples = scrapeAll();
       assertTrue(
           samples.contains(
@@ -280,7 +324,7 @@ class MonitoringTest {
 
   private static List<String> scrapeAll() throws Exception {
     List<String> samples = new ArrayList<>();
-    for (int process = 0; process <= MOUNT; process++) {
+    for (int process = 0; process <= REPLICATE; process++) {
       Path text = Files.writeString(dir.resolve("metrics"), get(process, "/metrics").body());
       run(
           "sh",
@@ -308,7 +352,7 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(8)
+  @Order(9)
   void openPageShowsKilledServer() throws Exception {
     open("overview");
     browser.awaitText(".notice", "The cluster is healthy");
@@ -323,7 +367,7 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(9)
+  @Order(10)
   void lastMasterExplainsTheLostQuorum() throws Exception {
     open("overview");
     IntStream.range(0, MASTERS)

@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -119,7 +120,14 @@ class SecureConsoleTest {
           () -> get(http, "metrics").body().contains("\nashlar_health_status "));
       assertTrue(
           get(http, "metrics").body().contains("\nashlar_certificate_expiry_timestamp_seconds "));
-      assertEquals(401, get(http, "api/status").statusCode());
+      runAs("admin", "mkdir", "/confidential").mustSucceed();
+      runAs("admin", "quota", "set", "/confidential", "--files=10").mustSucceed();
+      String metrics = get(http, "metrics").body();
+      assertTrue(metrics.contains("\nashlar_quota_limit_files{"), metrics);
+      assertFalse(metrics.contains("confidential"), metrics);
+      for (String view : List.of("status", "snapshots", "quotas")) {
+        assertEquals(401, get(http, "api/" + view).statusCode());
+      }
       assertEquals(
           ErrorCode.PERMISSION,
           assertThrows(AshlarException.class, () -> poll.loginLink("127.0.0.1:" + port, LIMIT))

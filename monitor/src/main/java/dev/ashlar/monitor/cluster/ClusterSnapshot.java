@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
 import java.util.List;
 
@@ -18,7 +19,8 @@ public record ClusterSnapshot(
     MasterReply.Space space,
     Inventory inventory,
     ScrubReply.Status scrub,
-    MonitorReply.Activity activity) {
+    MonitorReply.Activity activity,
+    RecoveryReply.Protection protection) {
   static ClusterSnapshot fetch(AshlarFileSystem fs) throws AshlarException {
     HealthReport health = fs.admin().health(); // waits for a leader, which the status does not
     ClusterStatus status = fs.admin().status();
@@ -31,7 +33,8 @@ public record ClusterSnapshot(
         fs.statfs(),
         fs.admin().inventory(),
         fs.admin().scrubStatus(),
-        fetchActivity(fs));
+        fetchActivity(fs),
+        fs.admin().protection());
   }
 
   private static MonitorReply.Activity fetchActivity(AshlarFileSystem fs) throws AshlarException {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.cli.Json;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
+import dev.ashlar.monitor.cluster.QuotaUsage;
 import dev.ashlar.monitor.http.Request;
 import dev.ashlar.monitor.http.Response;
 import dev.ashlar.protocol.AshlarException;
@@ -111,16 +112,24 @@ public final class Console {
       case "/api/volumes" -> VolumesView.read(reader.fs(), request.value("after", ""));
       case "/api/files" ->
           FileView.read(
-              reader.fs(), request.value("path", "/"), request.value("from", ""), offset(request));
+              reader.fs(),
+              request.value("path", "/"),
+              request.value("from", ""),
+              offset(request, "offset"));
+      case "/api/snapshots" ->
+          SnapshotsView.read(
+              reader.fs(), offset(request, "snapshots"), offset(request, "schedules"));
+      case "/api/quotas" ->
+          Page.of(QuotaUsage.fullestFirst(reader.fs().quotas().list()), offset(request, "offset"));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };
   }
 
-  private static long offset(Request request) throws AshlarException {
-    String text = request.value("offset", "0");
+  private static long offset(Request request, String parameter) throws AshlarException {
+    String text = request.value(parameter, "0");
     if (!text.matches("\\d{1,18}")) {
-      throw new AshlarException(ErrorCode.INVALID, "The offset must be a number of bytes");
+      throw new AshlarException(ErrorCode.INVALID, "The offset must be a whole number");
     }
     return Long.parseLong(text);
   }

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -44,7 +45,26 @@ record StatusView(
       ClusterStatus.Rebuild rebuild,
       Inventory.Movement movement,
       List<Server> servers,
-      List<MonitorReply.Sample> history) {}
+      List<MonitorReply.Sample> history,
+      Protection protection) {}
+
+  /**
+   * @param backupAgeMs of the newest metadata backup on the disks; null if there is none
+   * @param pins the number of backups whose data is kept
+   */
+  record Protection(
+      @Nullable Long backupAgeMs, int pins, long pinnedBytes, long snapshots, long snapshotBytes) {
+    static Protection of(RecoveryReply.Protection all, long nowMs) {
+      return new Protection(
+          all.backups().isEmpty()
+              ? null
+              : Math.max(0, nowMs - all.backups().getFirst().info().timeMs()),
+          all.pins().size(),
+          all.pinnedBytes(),
+          all.snapshots(),
+          all.snapshotBytes());
+    }
+  }
 
   /**
    * @param host its machine; its own name if that is unknown or the cluster has only one machine
@@ -142,7 +162,8 @@ record StatusView(
         status.rebuild(),
         now.inventory().movement(),
         servers(now),
-        now.activity().history());
+        now.activity().history(),
+        Protection.of(now.protection(), System.currentTimeMillis()));
   }
 
   private static List<Server> servers(ClusterSnapshot now) {

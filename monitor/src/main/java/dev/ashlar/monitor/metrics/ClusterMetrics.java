@@ -1,5 +1,6 @@
 package dev.ashlar.monitor.metrics;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.ClusterSnapshot;
 import dev.ashlar.protocol.AshlarException;
@@ -9,6 +10,7 @@ import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubReport;
 import java.util.List;
@@ -44,6 +46,14 @@ public final class ClusterMetrics {
     metrics.masters();
     metrics.serversAndDisks();
     metrics.cluster.scrub().disks().forEach(metrics::scrub);
+    metrics.protection();
+    try {
+      AshlarFileSystem fs = reader.fs();
+      // In a secure cluster, clients that are confined to one tree can read the metrics too.
+      QuotaMetrics.collect(out, fs.quotas().list(), fs.credentials() == null);
+    } catch (AshlarException e) {
+      LOG.info("A scrape lacks the quotas: {}", e.getMessage());
+    }
   }
 
   private void health() {
@@ -126,6 +136,21 @@ public final class ClusterMetrics {
         "move_pending_bytes",
         "Bytes left in running drains and rebalancing.",
         cluster.inventory().movement().pendingBytes());
+  }
+
+  private void protection() {
+    RecoveryReply.Protection all = cluster.protection();
+    out.gauge(
+        "metadata_backup_timestamp_seconds",
+        "Time of the newest metadata backup on the disks; NaN before the first.",
+        all.backups().isEmpty() ? Double.NaN : all.backups().getFirst().info().timeMs() / 1e3);
+    out.gauge(
+        "metadata_backup_pinned_bytes",
+        "Deleted data that is kept for metadata backups.",
+        all.pinnedBytes());
+    out.gauge("snapshots", "Number of directory snapshots.", all.snapshots());
+    out.gauge(
+        "snapshot_held_bytes", "Data that only directory snapshots have.", all.snapshotBytes());
   }
 
   private void masters() {

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -43,5 +45,69 @@ class MetricsTest {
     assertTrue(
         lines.contains("ashlar_volume_bytes_total{operation=\"read\",volume=\"(other)\"} 50.0"));
     assertTrue(lines.contains("ashlar_volume_bytes_total{operation=\"read\",volume=\"v0\"} 2.0"));
+  }
+
+  private static TreeReply.Quota quota(long inode, String path, long maxBytes, long maxFiles) {
+    return new TreeReply.Quota(inode, path, maxBytes, maxFiles, new TreeReply.Totals(99, 50, 3, 4));
+  }
+
+  @Test
+  void quotaExportsTheUsageThatCountsAndOnlyItsLimits() {
+    metrics.add(out -> QuotaMetrics.collect(out, List.of(quota(7, "/a\"\nb", 60, 0)), true));
+    String labels = "{inode=\"7\",path=\"/a\\\"\\nb\"} ";
+    assertEquals(
+        List.of(
+            "ashlar_quota_limit_bytes" + labels + "60.0",
+            "ashlar_quota_used_bytes" + labels + "50.0",
+            "ashlar_quota_used_files" + labels + "4.0"),
+        scrape("ashlar_quota_"));
+  }
+
+  @Test
+  void overlongPathIsLeftOut() {
+    String path = "/a".repeat(QuotaMetrics.MAX_PATH_LENGTH);
+    metrics.add(out ->
+        QuotaMetrics.collect(out, List.of(quota(7, path, 0, 5), quota(8, "/b", 0, 5)), true));
+    assertEquals(
+        List.of(
+            "ashlar_quota_limit_files{inode=\"7\"} 5.0",
+            "ashlar_quota_limit_files{inode=\"8\",path=\"/b\"} 5.0"),
+        scrape("ashlar_quota_limit"));
+  }
+
+  @Test
+  void onlyTheFullestQuotasHaveSeries() {
+    List<TreeReply.Quota> quotas = new ArrayList<>();
+    for (int i = 0; i < QuotaMetrics.MAX_QUOTAS; i++) {
+      quotas.add(quota(i, "/a" + i, 100, 0));
+    }
+    quotas.add(quota(1000, "/z", 1000, 4));
+    metrics.add(out -> QuotaMetrics.collect(out, quotas, true));
+    assertEquals(QuotaMetrics.MAX_QUOTAS, scrape("ashlar_quota_used_bytes").size());
+    assertEquals(
+        List.of("ashlar_quota_limit_files{inode=\"1000\",path=\"/z\"} 4.0"),
+        scrape("ashlar_quota_limit_files"));
+    assertEquals(List.of("ashlar_quotas 257.0"), scrape("ashlar_quotas"));
+  }
+
+  @Test
+  void replicationLagCountsFromTheCopiedSnapshot() {
+    ReplicationMetrics replication = new ReplicationMetrics("/a");
+    metrics.add(replication);
+    replication.copied(System.currentTimeMillis() - 3_600_000);
+    replication.sent(5);
+    replication.failed();
+    assertTrue(
+        Double.parseDouble(
+                scrape("ashlar_replication_lag_seconds{source=\"/a\"}")
+                    .getFirst()
+                    .replaceFirst(".* ", ""))
+            >= 3600);
+    assertEquals(
+        List.of("ashlar_replication_sent_bytes_total{source=\"/a\"} 5.0"),
+        scrape("ashlar_replication_sent"));
+    assertEquals(
+        List.of("ashlar_replication_failures_total{source=\"/a\"} 1.0"),
+        scrape("ashlar_replication_failures"));
   }
 }

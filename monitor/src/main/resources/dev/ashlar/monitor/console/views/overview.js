@@ -4,6 +4,7 @@ import { bytes, duration, number, percent, plural, share } from '../format.js';
 import { diskTile, hostMap, hostsOf } from '../hosts.js';
 import { badge, bar, card, empty, fillBar, link, notice, route, tile } from '../widgets.js';
 import { mastersCard } from './servers.js';
+import { lastBackup } from './snapshots.js';
 
 export const title = 'Overview';
 
@@ -56,10 +57,11 @@ function tolerance({ disks, hosts, masters }) {
     html('p', link('what-if', {}, 'Try a failure')));
 }
 
-function content({ dataBytes, files, space }) {
+function content({ dataBytes, files, space, protection }) {
   return tile('Data', bytes(dataBytes),
     html('p.muted', `in ${plural(files, 'file')}`),
-    html('p.muted', `Default policy ${space.policy}`));
+    html('p.muted', `Default policy ${space.policy}`),
+    html('p.muted', link('snapshots', {}, 'Metadata backup'), `: ${lastBackup(protection)}`));
 }
 
 function map(cluster) {
