@@ -106,6 +106,7 @@ final class Demo {
               + fs.admin().status().servers().size()
               + " servers");
       store(fs, expected);
+      undelete(fs, expected);
       List<String> victims;
       t = begin("create a thin 1 TiB volume, write to it, snapshot it, overwrite it");
       try (DemoVolume volume = new DemoVolume(fs)) {
@@ -161,6 +162,22 @@ final class Demo {
             + ", durable");
   }
 
+  private void undelete(AshlarFileSystem fs, ExpectedFiles expected) throws IOException {
+    String path = "/demo/tree/jdk";
+    long t = begin("snapshot a directory, rm -r " + path + ", and restore it");
+    String summary = new DemoSnapshot(fs).deleteAndRestore(path);
+    Path source = expected.files.tree().resolve("jdk");
+    Path target = Files.createDirectory(cluster.dir().resolve("restored"));
+    get(fs, List.of(path), target);
+    Map<String, String> restored = DemoFiles.digests(target.resolve("jdk"));
+    if (!restored.equals(DemoFiles.digests(source))) {
+      throw new FailedException(
+          "The restored tree differs from the data stored: compare " + target + " with " + source);
+    }
+    Trees.delete(target);
+    end(t, summary + "; " + restored.size() + " files are back, identical (SHA-256)");
+  }
+
   private Progress silentProgress() {
     return Progress.start("demo", terminal.unwatched());
   }
@@ -178,6 +195,18 @@ final class Demo {
     if (tasks.failures() > 0) {
       throw new FailedException(
           "put: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
+    }
+  }
+
+  private void get(AshlarFileSystem fs, List<String> sources, Path target) throws IOException {
+    List<String> errors = new ArrayList<>();
+    Tasks tasks = new Tasks(PARALLEL, errors::add);
+    try (Get get = new Get(new ClusterFiles(fs), tasks, silentProgress())) {
+      get.copy(sources, LocalDestination.of(target.toString()), true);
+    }
+    if (tasks.failures() > 0) {
+      throw new FailedException(
+          "get: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
     }
   }
 
@@ -202,17 +231,8 @@ final class Demo {
       throws IOException {
     long t = begin(description);
     Path target = Files.createDirectory(cluster.dir().resolve(name));
-    List<String> errors = new ArrayList<>();
-    Tasks tasks = new Tasks(PARALLEL, errors::add);
-    try (Get get = new Get(new ClusterFiles(fs), tasks, silentProgress())) {
-      get.copy(
-          List.of("/demo/modules", "/demo/tree"), LocalDestination.of(target.toString()), true);
-    }
+    get(fs, List.of("/demo/modules", "/demo/tree"), target);
     long elapsedNs = System.nanoTime() - t;
-    if (tasks.failures() > 0) {
-      throw new FailedException(
-          "get: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
-    }
     if (!DemoFiles.digests(target.resolve("tree")).equals(expected.tree)
         || !DemoFiles.sha256(target.resolve("modules")).equals(expected.big)) {
       throw new FailedException(

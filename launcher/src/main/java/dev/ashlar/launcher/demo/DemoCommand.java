@@ -23,7 +23,7 @@ public final class DemoCommand implements CliCommand {
 
   @Override
   public String summary() {
-    return "store files and a volume, kill servers, keep reading, and rebuild";
+    return "store files, undo a deletion, kill servers, keep reading, and rebuild";
   }
 
   @Override
