@@ -34,10 +34,13 @@ final class BenchCluster implements AutoCloseable {
   }
 
   static BenchCluster start(Settings s) throws IOException {
-    return start(s, false);
+    return start(s, List.of());
   }
 
-  static BenchCluster start(Settings s, boolean secure) throws IOException {
+  /**
+   * @param options further options of {@code ashlar up}
+   */
+  static BenchCluster start(Settings s, List<String> options) throws IOException {
     List<String> settings =
         List.of(
             "--processes",
@@ -52,9 +55,7 @@ final class BenchCluster implements AutoCloseable {
             "30m",
             "--port",
             "" + s.port());
-    if (secure) {
-      settings = Stream.concat(settings.stream(), Stream.of("--secure")).toList();
-    }
+    settings = Stream.concat(settings.stream(), options.stream()).toList();
     StringBuilder address = new StringBuilder();
     for (int m = 0; m < s.masters(); m++) {
       address.append(m == 0 ? "" : ",").append("127.0.0.1:").append(s.port() + m);

@@ -51,6 +51,7 @@ public final class Main {
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
+             ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
@@ -62,15 +63,16 @@ public final class Main {
       and sync). The default is all of them.
 
         --size MIB       size of the large file or the volume, default 1024; for volume 2048
-        --files N        number of small files, default 2000; scale: the larger size, default 10000000
+        --files N        number of small files, default 2000; scale: the larger size, default 10000000;
+                         snapshots: default 1000000
         --threads N      threads of the parallel cases, default 8
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      volume, mount: duration of a timed workload, default 12 and 10; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount 6; for scale and metrics 3
-        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale and metrics rs-2-1
+        --servers N      default 10; for volume 7; for mount 6; for scale, snapshots and metrics 3
+        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale, snapshots and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
         --no-fsck        scale: do not measure fsck
@@ -140,7 +142,9 @@ public final class Main {
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       boolean scale = cases.equals(List.of(SCALE));
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
-      boolean standalone = scale || metrics || cases.equals(List.of(TlsCase.NAME));
+      boolean snapshots = cases.equals(List.of(SnapshotCase.NAME));
+      boolean threeServers = scale || metrics || snapshots;
+      boolean standalone = threeServers || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
         if (!standalone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
@@ -148,7 +152,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
@@ -166,12 +170,14 @@ public final class Main {
               number(
                   line,
                   "servers",
-                  scale || metrics ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio ? 6 : 10),
-              line.getOptionValue(
-                  "policy", scale || metrics ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
+                  threeServers ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio ? 6 : 10),
+              line.getOptionValue("policy", threeServers ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long) number(line, "size", volume ? VolumeCase.DEFAULT_MIB : 1024) << 20,
-              number(line, "files", scale ? ScaleCase.DEFAULT_FILES : 2000),
+              number(
+                  line,
+                  "files",
+                  scale ? ScaleCase.DEFAULT_FILES : snapshots ? SnapshotCase.DEFAULT_FILES : 2000),
               number(line, "threads", 8),
               number(line, "repeat", 3),
               number(
@@ -232,6 +238,10 @@ public final class Main {
     }
     if (cases.contains(TlsCase.NAME)) {
       TlsCase.run(settings, out);
+      return 0;
+    }
+    if (cases.contains(SnapshotCase.NAME)) {
+      SnapshotCase.run(settings, out);
       return 0;
     }
     if (cases.contains(SCALE)) {

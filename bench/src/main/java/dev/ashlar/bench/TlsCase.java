@@ -45,7 +45,8 @@ final class TlsCase {
           results.add(result);
           out.accept(new Result((secure ? "tls: " : "plain: ") + result.name(), result.figures()));
         };
-    try (BenchCluster cluster = BenchCluster.start(settings, secure)) {
+    try (BenchCluster cluster =
+        BenchCluster.start(settings, secure ? List.of("--secure") : List.of())) {
       BasicCases cases = new BasicCases(settings, cluster, record, source);
       cases.put();
       cases.get();

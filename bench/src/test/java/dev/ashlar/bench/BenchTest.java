@@ -87,6 +87,14 @@ final class BenchTest {
   }
 
   @Test
+  @Tag("extended")
+  void snapshotCaseReportsBothRatios(@TempDir Path dir) throws Exception {
+    String text = measure(dir, "snapshots");
+    assertEquals(5, text.lines().filter(line -> line.contains("%-of-no-snapshots")).count(), text);
+    assertTrue(text.contains("%-of-full"), text);
+  }
+
+  @Test
   @Tag("slow")
   void tlsCaseRuns(@TempDir Path dir) throws Exception {
     measure(dir, "tls");
@@ -150,7 +158,7 @@ final class BenchTest {
     String text = said.toString(StandardCharsets.UTF_8);
     assertEquals(0, exit, text);
     List<String> lines = text.lines().toList();
-    assertTrue(lines.size() > 10, text);
+    assertTrue(lines.size() >= 10, text);
     assertTrue(lines.stream().allMatch(l -> l.startsWith("{\"name\":")), text);
     return text;
   }
