@@ -21,6 +21,9 @@ final class Simulation {
   private static final long S = 1_000_000_000L;
   private static final long HEALTHY_WITHIN_NS = TimeUnit.MINUTES.toNanos(30);
 
+  /** The most lost files that the masters name. */
+  private static final int NAMED_LOSSES = 100;
+
   private final Plan plan;
   private final Trace trace;
   private final Scheduler scheduler;
@@ -261,7 +264,7 @@ final class Simulation {
       throw new Violation("The masters do not list files after a catastrophe");
     }
     Set<String> gone = new Invariants(cluster).lost(files);
-    if (!gone.equals(Set.copyOf(lost))) {
+    if (!gone.containsAll(lost) || Set.copyOf(lost).size() < Math.min(gone.size(), NAMED_LOSSES)) {
       throw new Violation("Lost are " + gone + ", and the masters name " + lost);
     }
     List<String> bad = auditor.runJob((fs, world) -> checks.unreadable(fs, world), 3_600 * S);
@@ -270,9 +273,8 @@ final class Simulation {
     }
     trace.note(scheduler.nowNs(), "lost " + lost + ", unreadable " + bad);
     for (String b : bad) {
-      if (!lost.contains(b)) {
-        throw new Violation(
-            b + " cannot be read and is not among the files named as lost: " + lost);
+      if (!gone.contains(b)) {
+        throw new Violation(b + " cannot be read and is not among the lost files: " + gone);
       }
     }
   }
