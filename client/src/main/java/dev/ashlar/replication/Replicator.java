@@ -60,14 +60,14 @@ public record Replicator(
         break;
       }
     }
-    removeOnSource(base);
+    removeUnsent(base == null);
     Point next =
         from.snapshot(
             SnapshotNames.unused(
                 ownPrefix(), world.wallMs(), source.stream().map(Point::name).toList()),
             current);
     transfer(base, next, force);
-    removeOnSource(next);
+    removeOlder(next);
     List<Point> copies =
         to.snapshots().reversed().stream()
             .filter(point ->
@@ -87,14 +87,33 @@ public record Replicator(
   }
 
   /**
+   * Removes the snapshots of rounds that failed.
+   *
+   * @param keepOldest whether the copy may just be out of place, and still have that one
+   */
+  private void removeUnsent(boolean keepOldest) throws IOException {
+    List<Point> own =
+        from.snapshots().stream()
+            .filter(point -> point.name().startsWith(ownPrefix()))
+            .skip(keepOldest ? 1 : 0)
+            .toList();
+    List<Point> copy = to.snapshots();
+    for (Point point : own) {
+      if (!has(copy, point)) {
+        from.remove(point);
+      }
+    }
+  }
+
+  /**
    * Removes the snapshots of earlier rounds, including those that the copy sent before a failover.
    */
-  private void removeOnSource(@Nullable Point base) throws IOException {
+  private void removeOlder(Point base) throws IOException {
     List<Point> copy = to.snapshots();
-    for (Point point : from.snapshots()) {
-      if (!point.equals(base)
-          && (point.name().startsWith(ownPrefix())
-              || (point.name().startsWith(PREFIX) && has(copy, point)))) {
+    List<Point> source = from.snapshots();
+    for (Point point : source.subList(0, Math.max(0, source.indexOf(base)))) {
+      if (point.name().startsWith(ownPrefix())
+          || (point.name().startsWith(PREFIX) && has(copy, point))) {
         from.remove(point);
       }
     }

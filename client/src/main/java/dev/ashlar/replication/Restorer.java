@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -9,11 +10,15 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -51,7 +56,8 @@ public final class Restorer {
       Consumer<Snapshot> onSafety)
       throws IOException {
     String whole = Subtrees.child(snapshot.path(), String.join("/", path));
-    if ((whole + "/").startsWith(VolumeFiles.DIRECTORY + "/")) {
+    String volumes = volumePath(fs) + "/";
+    if ((whole + "/").startsWith(volumes)) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "Volumes are restored one by one: use 'ashlar volume rollback NAME@"
@@ -64,16 +70,65 @@ public final class Restorer {
           ErrorCode.NOT_FOUND,
           String.join("/", path) + " is not in the snapshot " + snapshot.name());
     }
+    List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
+    if (path.isEmpty()) {
+      requireNoSnapshots(fs, snapshot.directory(), snapshot.root());
+    } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
+      long old = wanted.getLast().attr().inode();
+      requireNoSnapshots(
+          fs,
+          live.getLast().attr().inode(),
+          SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0);
+    }
+    Predicate<String> skipped = below -> (Paths.normalize(whole + below) + "/").startsWith(volumes);
     try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       Snapshot safety = restorer.takeSafety();
       onSafety.accept(safety);
       if (path.isEmpty()) {
-        restorer.restoreTree(
-            safety, safety.root(), snapshot.root(), snapshot.directory() == Attr.ROOT);
+        restorer.restoreTree(safety, safety.root(), snapshot.root(), skipped);
         TreeReceiver.forgetInterrupted(fs, snapshot.directory());
       } else {
-        restorer.restorePath(safety, wanted, follow(fs, safety.root(), path));
+        restorer.restorePath(safety, wanted, follow(fs, safety.root(), path), skipped);
+      }
+    }
+  }
+
+  /** Where the volumes are, which may be behind a symbolic link. */
+  private static String volumePath(AshlarFileSystem fs) throws AshlarException {
+    try {
+      long directory = fs.resolve(VolumeFiles.DIRECTORY).attr().inode();
+      TreeReply.Located real = fs.snapshots().locate(Attr.ROOT, directory).get(directory);
+      return real == null ? VolumeFiles.DIRECTORY : real.path();
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      return VolumeFiles.DIRECTORY;
+    }
+  }
+
+  /**
+   * Fails if a directory with snapshots would have to be removed.
+   *
+   * @param live the top of what may be removed
+   * @param kept a frozen tree whose directories stay, or 0
+   */
+  static void requireNoSnapshots(AshlarFileSystem fs, long live, long kept) throws AshlarException {
+    List<Snapshot> all = fs.snapshots().list(0);
+    long[] directories = all.stream().mapToLong(Snapshot::directory).distinct().toArray();
+    Set<Long> removed = new HashSet<>(fs.snapshots().locate(live, directories).keySet());
+    if (kept != 0) {
+      removed.removeAll(fs.snapshots().locate(kept, directories).keySet());
+    }
+    for (Snapshot snapshot : all) {
+      if (removed.contains(snapshot.directory())) {
+        throw new AshlarException(
+            ErrorCode.NOT_EMPTY,
+            snapshot.path()
+                + " would be removed, but has the snapshot '"
+                + snapshot.name()
+                + "': remove its snapshots first");
       }
     }
   }
@@ -104,14 +159,14 @@ public final class Restorer {
 
   /** Restores everything, including volumes, which must be detached. */
   void restoreAll(Snapshot safety) throws IOException {
-    restoreTree(safety, safety.root(), snapshot.root(), false);
+    restoreTree(safety, safety.root(), snapshot.root(), _ -> false);
   }
 
-  private void restoreTree(Snapshot safety, long from, long to, boolean skipVolumes)
+  private void restoreTree(Snapshot safety, long from, long to, Predicate<String> skipped)
       throws IOException {
     try (TreeEditor editor = editor(safety, from);
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
-      sender.skip(path -> skipVolumes && (path + "/").startsWith(VolumeFiles.DIRECTORY + "/"));
+      sender.skip(skipped);
       sender.sendTree(from, to);
     }
   }
@@ -121,14 +176,17 @@ public final class Restorer {
   }
 
   private void restorePath(
-      Snapshot safety, List<MasterReply.Entry> wanted, List<MasterReply.Entry> present)
+      Snapshot safety,
+      List<MasterReply.Entry> wanted,
+      List<MasterReply.Entry> present,
+      Predicate<String> skipped)
       throws IOException {
     Attr target = wanted.getLast().attr();
     Attr now = present.size() == wanted.size() ? present.getLast().attr() : null;
     if (now != null
         && now.isDirectory()
         && SnapshotIds.inode(now.inode()) == SnapshotIds.inode(target.inode())) {
-      restoreTree(safety, now.inode(), target.inode(), false);
+      restoreTree(safety, now.inode(), target.inode(), skipped);
       return;
     }
     int kept =

@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -41,6 +42,18 @@ final class Trash {
     return inode;
   }
 
+  /** Sets the change time of this directory. */
+  void touch() throws AshlarException {
+    create();
+    var _ = fs.setattr(inode, AttrChange.NONE.mode(0700));
+  }
+
+  /** The change time of this directory, or 0 if it does not exist. */
+  long changedNs() throws AshlarException {
+    Attr existing = TreeEditor.find(fs, parent, name);
+    return existing == null ? 0 : existing.changedNs();
+  }
+
   /** The name of an object in this directory. */
   static String nameOf(long object) {
     return Long.toString(object);
@@ -67,6 +80,7 @@ final class Trash {
   void delete(OrderedTasks tasks) throws IOException {
     Attr top = TreeEditor.find(fs, parent, name);
     if (top != null && top.isDirectory()) {
+      Restorer.requireNoSnapshots(fs, top.inode(), 0);
       Subtrees.walk(
           fs,
           parent,

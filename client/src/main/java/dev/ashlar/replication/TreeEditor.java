@@ -142,6 +142,11 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return open == null || open.content == null ? 0 : open.content.delivered();
   }
 
+  /** Records that the transfer is running; see {@link LateChanges}. */
+  void heartbeat() throws AshlarException {
+    trash.touch();
+  }
+
   /** Gives the open file the content of one in the same cluster. */
   void cloneContent(@Nullable Attr before, Attr source) throws AshlarException {
     content().cloneFrom(before, source);

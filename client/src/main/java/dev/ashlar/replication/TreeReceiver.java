@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
@@ -44,6 +45,7 @@ public final class TreeReceiver implements Replica.Receiver {
   private final TreeLock lock;
   private @Nullable Snapshot marker;
   private @Nullable TreeEditor editor;
+  private long heartbeatNs;
 
   private TreeReceiver(
       AshlarFileSystem fs, World world, String path, Change.Header header, Consumer<String> notices)
@@ -137,58 +139,17 @@ public final class TreeReceiver implements Replica.Receiver {
               + " has not received: send that first, or give --since a snapshot that both sides have");
     }
     Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(MARKER));
-    if (left != null && left.guid() == header.transfer()) {
-      start(left, TreeEditor.Mode.RESUME);
-      return;
-    }
-    if (left != null) {
-      notices.accept(
-          "An interrupted transfer was undone; "
-              + path
-              + "@"
-              + returnTo(left).name()
-              + " has what it left");
+    boolean resumes = left != null && resumeOrUndo(left, snapshots, force);
+    Snapshot frozen = left != null && resumes ? left : createMarker();
+    String changed = firstChange(base, frozen);
+    if (changed != null) {
       fs.snapshots().delete(directory, MARKER);
-    }
-    requireUnchanged(base, force);
-    start(
-        fs.snapshots()
-            .create(new TreeCommand.CreateSnapshot(directory, MARKER, header.transfer(), true, 0)),
-        TreeEditor.Mode.RECEIVE);
-  }
-
-  private void start(Snapshot frozen, TreeEditor.Mode mode) {
-    marker = frozen;
-    editor = new TreeEditor(fs, lock.posix(), world, frozen.root(), frozen.id(), mode);
-  }
-
-  /** Returns the safety snapshot. */
-  private Snapshot returnTo(Snapshot earlier) throws IOException {
-    Restorer restorer = new Restorer(fs, world, lock, earlier);
-    Snapshot safety = restorer.takeSafety();
-    restorer.restoreAll(safety);
-    return safety;
-  }
-
-  private void requireUnchanged(@Nullable Snapshot base, boolean force) throws IOException {
-    if (base == null) {
-      if (!fs.readdir(directory, "", 1).entries().isEmpty()) {
+      if (base == null) {
         throw new AshlarException(
             ErrorCode.NOT_EMPTY,
             path
                 + " is not empty, and has no snapshot in common with the source: give a new or empty directory");
       }
-      return;
-    }
-    try {
-      SnapshotDiff.compare(
-          fs,
-          base.root(),
-          directory,
-          change -> {
-            throw new Modified(change.path());
-          });
-    } catch (Modified e) {
       if (!force) {
         throw new AshlarException(
             ErrorCode.CONFLICT,
@@ -196,18 +157,104 @@ public final class TreeReceiver implements Replica.Receiver {
                 + " has changed since its snapshot '"
                 + base.name()
                 + "', for example "
-                + e.getMessage()
-                + ": see 'ashlar snapshot diff', and add --force to undo the changes",
-            e);
+                + changed
+                + ": see 'ashlar snapshot diff', and add --force to undo the changes");
       }
-      notices.accept(
-          "The changes since '"
-              + base.name()
-              + "' were undone; "
+      var _ = returnTo(base, "Undoing the changes since '" + base.name() + "'");
+      frozen = createMarker();
+    }
+    marker = frozen;
+    heartbeatNs = world.nanoTime() - LateChanges.HEARTBEAT.toNanos();
+    editor =
+        new TreeEditor(
+            fs,
+            lock.posix(),
+            world,
+            frozen.root(),
+            frozen.id(),
+            resumes && changed == null ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
+  }
+
+  private Snapshot createMarker() throws AshlarException {
+    return fs.snapshots()
+        .create(new TreeCommand.CreateSnapshot(directory, MARKER, header.transfer(), true, 0));
+  }
+
+  /**
+   * Returns whether an interrupted transfer can be resumed. If not, it is undone and its marker
+   * removed.
+   */
+  private boolean resumeOrUndo(Snapshot left, List<Snapshot> snapshots, boolean force)
+      throws IOException {
+    Snapshot undoing =
+        find(
+            snapshots.reversed(),
+            snapshot ->
+                snapshot.id() > left.id() && snapshot.name().startsWith(Restorer.SAFETY_PREFIX));
+    LateChanges late = LateChanges.find(fs, left, undoing == null ? 0 : undoing.createdNs());
+    if (late == LateChanges.FOREIGN && !force) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          path
+              + " has changed since a transfer into it was interrupted: see 'ashlar snapshot diff "
               + path
               + "@"
-              + returnTo(base).name()
-              + " has them");
+              + MARKER
+              + "', and add --force to undo the changes");
+    }
+    if (late == LateChanges.FOREIGN || undoing != null || left.guid() != header.transfer()) {
+      var _ = returnTo(left, "Undoing an interrupted transfer");
+      fs.snapshots().delete(directory, MARKER);
+      return false;
+    }
+    if (late == LateChanges.UNCLEAR) {
+      String name =
+          SnapshotNames.unused(
+              "before-resume-", world.wallMs(), snapshots.stream().map(Snapshot::name).toList());
+      notices.accept(
+          "Resuming a transfer; "
+              + path
+              + "@"
+              + fs.snapshots().create(directory, name).name()
+              + " has the state before, in case others wrote to it");
+    }
+    return true;
+  }
+
+  /**
+   * Returns the safety snapshot.
+   *
+   * @param notice null to tell nobody
+   */
+  private Snapshot returnTo(Snapshot earlier, @Nullable String notice) throws IOException {
+    Restorer restorer = new Restorer(fs, world, lock, earlier);
+    Snapshot safety = restorer.takeSafety();
+    if (notice != null) {
+      notices.accept(notice + "; " + path + "@" + safety.name() + " has the state before");
+    }
+    restorer.restoreAll(safety);
+    return safety;
+  }
+
+  /**
+   * A path that differs between the base, or an empty directory, and the marker; null if none does.
+   */
+  private @Nullable String firstChange(@Nullable Snapshot base, Snapshot frozen)
+      throws IOException {
+    if (base == null) {
+      return fs.readdir(frozen.root(), "", 1).entries().isEmpty() ? null : "/";
+    }
+    try {
+      SnapshotDiff.compare(
+          fs,
+          base.root(),
+          frozen.root(),
+          change -> {
+            throw new Modified(change.path());
+          });
+      return null;
+    } catch (Modified e) {
+      return e.getMessage();
     }
   }
 
@@ -217,6 +264,10 @@ public final class TreeReceiver implements Replica.Receiver {
       return;
     }
     lock.check();
+    if (world.nanoTime() - heartbeatNs >= LateChanges.HEARTBEAT.toNanos()) {
+      heartbeatNs = world.nanoTime();
+      editor.heartbeat();
+    }
     editor.accept(change);
     if (change instanceof Change.End) {
       long replaced = Objects.requireNonNull(marker).id();
@@ -242,7 +293,7 @@ public final class TreeReceiver implements Replica.Receiver {
     editor.close();
     try {
       lock.check();
-      fs.snapshots().delete(directory, returnTo(Objects.requireNonNull(marker)).name());
+      fs.snapshots().delete(directory, returnTo(Objects.requireNonNull(marker), null).name());
       fs.snapshots().delete(directory, MARKER);
     } catch (IOException e) {
       notices.accept(

@@ -92,6 +92,9 @@ final class TreeSender implements AutoCloseable {
       sendObject(before, entry.attr(), metadata -> new Change.Update(path, metadata));
     } else {
       if (before != null) {
+        if (before.isDirectory()) {
+          detachFilesBelow(path, before, new Locator(fs, 0));
+        }
         emit(new Change.Detach(path, false));
       }
       emit(new Change.Enter("/"));
@@ -115,8 +118,36 @@ final class TreeSender implements AutoCloseable {
     Attr old = entry.before();
     String path = Subtrees.child(entry.oldPath(), entry.name());
     if (old != null && !skipped.test(path)) {
+      if (local != null && old.isDirectory() && inNew.take(old) == null) {
+        detachFilesBelow(path, old, inNew);
+      }
       emit(new Change.Detach(path, old.isDirectory() || inNew.take(old) != null));
     }
+  }
+
+  /** Makes room under a quota before a restore adds anything. */
+  private void detachFilesBelow(String path, Attr directory, Locator inNew) throws IOException {
+    Subtrees.walk(
+        fs,
+        0,
+        path,
+        new MasterReply.Entry("", directory),
+        new Subtrees.Visitor() {
+          @Override
+          public void page(List<MasterReply.Entry> entries) throws IOException {
+            inNew.prefetch(entries);
+          }
+
+          @Override
+          public boolean visit(long parent, String below, MasterReply.Entry entry)
+              throws IOException {
+            boolean removed = inNew.take(entry.attr()) == null;
+            if (removed && !entry.attr().isDirectory()) {
+              emit(new Change.Detach(below, false));
+            }
+            return removed && entry.attr().isDirectory();
+          }
+        });
   }
 
   private void attach(TreeReply.Difference entry) throws IOException {

@@ -128,7 +128,7 @@ class DirectorySnapshotTest {
           .forEach(
               name -> cluster.stopServer(Integer.parseInt(name.substring("server-".length()))));
       for (String path : List.of("/", "/d", "/d/.snapshots/s")) {
-        String fsck = cluster.run("fsck", path).out();
+        String fsck = cluster.run("fsck", "--json", path).out();
         assertTrue(fsck.contains("/d/.snapshots/s/file"), path + "\n" + fsck);
       }
       cluster.start();

@@ -305,4 +305,44 @@ class TreeReplicationTest {
       default -> List.of(valid.get(1 + random.nextInt(valid.size() - 1)));
     };
   }
+
+  @Test
+  void aRestoreFitsIntoAQuotaAndSparesOtherSnapshots() throws IOException {
+    long root = fs.mkdirs(top + "/limited", 0755).inode();
+    long site = fs.mkdirs(top + "/limited/site", 0755).inode();
+    put(site, "old", 600_000);
+    TreeReply.Snapshot snapshot = fs.snapshots().create(root, "s");
+    fs.unlink(site, "old");
+    fs.rmdir(root, "site");
+    site = fs.mkdirs(top + "/limited/site", 0755).inode();
+    put(site, "new", 600_000);
+    fs.quotas().set(root, 1_000_000, 0);
+    fs.snapshots().create(site, "own");
+    List<String> before = describe("/limited");
+    assertEquals(
+        ErrorCode.NOT_EMPTY,
+        assertThrows(
+                AshlarException.class,
+                () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {}))
+            .code());
+    assertEquals(before, describe("/limited"));
+    fs.snapshots().delete(site, "own");
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    assertEquals(describe("/limited/.snapshots/s"), describe("/limited"));
+  }
+
+  @Test
+  void aCopyThatIsBrieflyAbsentKeepsItsBase() throws IOException {
+    Replicator replicator = new Replicator(RealWorld.INSTANCE, source, copy, "test", 2, _ -> {});
+    Replica.Point base = replicator.round(false, true);
+    long parent = fs.resolve(top).attr().inode();
+    fs.rename(parent, "copy", parent, "away", true, false);
+    fs.mkdirs(top + "/copy/other", 0755);
+    for (int round = 0; round < 3; round++) {
+      assertThrows(AshlarException.class, () -> replicator.round(false, true));
+    }
+    assertEquals(2, source.snapshots().size());
+    fs.rename(parent, "copy", parent, "away", false, true);
+    assertEquals(base.guid(), replicator.newestCommon().orElseThrow().guid());
+  }
 }

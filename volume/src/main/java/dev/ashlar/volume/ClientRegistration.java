@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -45,7 +46,7 @@ final class ClientRegistration implements AutoCloseable {
     token = new WriterToken(catalog.newToken(), endpoint.detail(), oneLine(process)).toString();
     Credentials credentials = catalog.fs.credentials();
     long range =
-        credentials != null && credentials.identity().readOnly()
+        (credentials != null && credentials.identity().readOnly()) || SnapshotIds.isFrozen(inode)
             ? ClientRegistry.ANONYMOUS
             : writable ? ClientRegistry.WRITABLE : ClientRegistry.READ_ONLY;
     lockedByte = range + catalog.world.secure().nextLong(ClientRegistry.ANONYMOUS);

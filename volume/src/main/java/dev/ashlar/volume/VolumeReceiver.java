@@ -147,6 +147,15 @@ final class VolumeReceiver implements Replica.Receiver {
         && equalsVolume(marker)) {
       return; // only the last step of a transfer is missing
     }
+    Optional<Replica.Point> newest =
+        snapshots.stream()
+            .reduce((_, later) -> later)
+            .filter(point -> point.name().startsWith(Restorer.SAFETY_PREFIX));
+    if (newest.isPresent()
+        && (force || position(replica).isPresent())
+        && equalsVolume(replica.at(newest.get().name()))) {
+      return; // an earlier attempt was forced
+    }
     if (!force) {
       throw new AshlarException(
           ErrorCode.CONFLICT,

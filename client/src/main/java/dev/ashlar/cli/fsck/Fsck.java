@@ -168,7 +168,8 @@ public final class Fsck implements AutoCloseable {
   }
 
   private static boolean isInSnapshotBelow(String path, FileContent file) {
-    return SnapshotIds.isFrozen(file.attr().inode()) && file.path().startsWith(path + "/");
+    return SnapshotIds.isFrozen(file.attr().inode())
+        && (path.equals("/") || file.path().startsWith(path + "/"));
   }
 
   private void checkJournals(@Nullable LongPredicate selected) throws IOException {

@@ -34,6 +34,8 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.NullMarked;
 
@@ -64,7 +66,8 @@ public final class ReplicateCommand implements CliCommand {
     return """
     Each round takes a snapshot and sends what has changed since the last one that both sides have. Without
     --every there is one round. With it, the command runs until it is stopped, and retries after failures.
-    An interrupted transfer resumes. Nothing else may write to the copy; its newest snapshot is always complete.
+    An interrupted transfer resumes. Nothing else may write to the copy; each of its 'replica-' snapshots is
+        complete.
     """;
   }
 
@@ -126,7 +129,7 @@ public final class ReplicateCommand implements CliCommand {
       if (monitor != null) {
         monitor.metrics().add(metrics);
       }
-      Job job = new Job(in, here.fs(), source, there, target, keep, metrics);
+      Job job = new Job(in, here.fs(), source, there, target, keep, metrics, new AtomicBoolean());
       if (every.isZero()) {
         job.round(in.has("force"), true);
       } else {
@@ -164,6 +167,9 @@ public final class ReplicateCommand implements CliCommand {
     }
   }
 
+  /**
+   * @param undone set once the copy has reported a safety snapshot, so that --force is used up
+   */
   private record Job(
       Invocation in,
       AshlarFileSystem here,
@@ -171,13 +177,14 @@ public final class ReplicateCommand implements CliCommand {
       AshlarFileSystem there,
       String target,
       int keep,
-      ReplicationMetrics metrics) {
+      ReplicationMetrics metrics,
+      AtomicBoolean undone) {
     void repeat(Duration every) throws IOException, InterruptedException {
       boolean succeeded = false;
       while (true) {
         long startNs = System.nanoTime();
         try {
-          round(in.has("force") && !succeeded, false);
+          round(in.has("force") && !succeeded && !undone.get(), false);
           succeeded = true;
           Thread.sleep(every.minusNanos(System.nanoTime() - startNs));
         } catch (AshlarException e) {
@@ -219,8 +226,14 @@ public final class ReplicateCommand implements CliCommand {
         Replicator replicator =
             new Replicator(
                 RealWorld.INSTANCE,
-                replica(here, source, progress),
-                replica(there, target, progress),
+                replica(here, source, progress::say),
+                replica(
+                    there,
+                    target,
+                    notice -> {
+                      undone.set(true);
+                      progress.say(notice);
+                    }),
                 HexFormat.of().toHexDigits(Long.hashCode(cluster) + target.hashCode()),
                 keep,
                 change -> {
@@ -251,15 +264,15 @@ public final class ReplicateCommand implements CliCommand {
       return outer.equals("/") || (inner + "/").startsWith(outer + "/");
     }
 
-    private Replica replica(AshlarFileSystem fs, String name, Progress progress) {
+    private Replica replica(AshlarFileSystem fs, String name, Consumer<String> notices) {
       return in.has("volume")
           ? new Volumes(
                   fs,
                   RealWorld.INSTANCE,
                   "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
                   IO_TIMEOUT)
-              .replica(new VolumeName(name, ""), progress::say)
-          : new DirectoryReplica(fs, RealWorld.INSTANCE, name, progress::say);
+              .replica(new VolumeName(name, ""), notices)
+          : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
     }
   }
 }
