@@ -71,20 +71,39 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
     DiskBackups backups = admin.diskBackups();
     var _ =
         backups.publish(); // the backup that will remain must be known before the other one goes
-    BackupInfo info =
-        backups.store(
-            id,
-            out ->
-                BackupFile.write(
-                    out,
-                    page ->
-                        BackupFile.withoutKeys(
-                            admin.recovery(
-                                new RecoveryRequest.ReadBackup(id, page), BackupPage.class))));
+    BackupInfo info;
+    try {
+      info =
+          backups.store(
+              id,
+              out ->
+                  BackupFile.write(
+                      out,
+                      page ->
+                          BackupFile.withoutKeys(
+                              admin.recovery(
+                                  new RecoveryRequest.ReadBackup(id, page), BackupPage.class))));
+    } catch (IOException e) {
+      unpinUnlessKept(admin, id);
+      throw e;
+    }
     backups.publish().forEach(warnings);
     var _ =
         admin.recovery(new RecoveryRequest.PinBackup(id, pin.toMillis()), MasterReply.Done.class);
     return info;
+  }
+
+  /** Or the retries of a failing backup would use up the pins. */
+  private static void unpinUnlessKept(ClusterAdmin admin, long id) {
+    try {
+      RecoveryReply.Protection all = admin.protection();
+      if (all.pins().stream().anyMatch(pin -> pin.backup() == id)
+          && all.backups().stream().noneMatch(backup -> backup.backup() == id)) {
+        var _ = admin.recovery(new RecoveryRequest.PinBackup(id, 0), MasterReply.Done.class);
+      }
+    } catch (AshlarException e) {
+      LOG.debug("The pin of a failed backup is left to expire: {}", e.getMessage());
+    }
   }
 
   @Override
