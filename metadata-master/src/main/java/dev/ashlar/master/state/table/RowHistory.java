@@ -5,7 +5,9 @@ import dev.ashlar.master.store.ReadTxn;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
@@ -23,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public final class RowHistory {
+  /** Bounds the work for one directory in a {@link #sweep}. */
+  private static final int EXAMINED_SNAPSHOTS = 128;
+
   private static final int PREFIX_BYTES = Table.HISTORY.key().length;
 
   /**
@@ -149,11 +154,16 @@ public final class RowHistory {
    */
   public static boolean sweep(Changes c, long deleted) {
     SnapshotRow previous = SnapshotRow.newestBefore(c, deleted);
+    Map<Long, Boolean> needed = new HashMap<>();
     return c.forEachKey(
         Table.HISTORY_INDEX.key(deleted),
         indexKey -> {
           byte[] key = rowOf(indexKey);
-          if (previous != null && Keys.number(key, 0) < previous.nextInode()) {
+          if (previous != null
+              && Keys.number(key, 0) < previous.nextInode()
+              && (!Table.ENTRIES.has(key)
+                  || needed.computeIfAbsent(
+                      Keys.number(key, 0), directory -> mayContain(c, deleted, directory)))) {
             Saved seen = Objects.requireNonNull(seenBy(c, key, previous.id()));
             if (seen.snapshot == deleted) {
               save(c::put, key, previous.id(), seen.value);
@@ -162,5 +172,13 @@ public final class RowHistory {
           c.delete(key(key, deleted));
           c.delete(indexKey);
         });
+  }
+
+  /** Whether a snapshot before this one may have a directory. Its names are what keeps growing. */
+  private static boolean mayContain(Tables t, long snapshot, long directory) {
+    List<SnapshotRow> older = SnapshotRow.before(t, snapshot, EXAMINED_SNAPSHOTS + 1);
+    return older.size() > EXAMINED_SNAPSHOTS
+        || older.stream()
+            .anyMatch(row -> t.subtree(row, row.directory()).containsDirectory(directory));
   }
 }
