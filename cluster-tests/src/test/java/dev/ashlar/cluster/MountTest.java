@@ -114,15 +114,16 @@ class MountTest {
     rig.sh(remount + "rw; touch c/remounted; findmnt -no options c | grep -q nosuid");
   }
 
-@Test
-void devicesWorkIfFstabOrTheOptionsAllowThem() {
-  mount("c");
-  String remount = Path.of("../bin/mount.ashlar").toAbsolutePath() + " masters:1:/ $PWD/c -o remount,rw";
-  rig.sh("mknod c/null c 1 3; echo masters:1:/ $PWD/c ashlar _netdev,dev 0 0 >fstab");
-  rig.sh("LIBMOUNT_FSTAB=fstab " + remount + "; echo >c/null");
-  rig.mustFail(remount + "; echo >c/null", "Permission denied");
-  rig.sh(remount + ",allow_dev; echo >c/null");
-}
+  @Test
+  void devicesWorkIfFstabOrTheOptionsAllowThem() {
+    mount("c");
+    String remount =
+        Path.of("../bin/mount.ashlar").toAbsolutePath() + " masters:1:/ $PWD/c -o remount,rw";
+    rig.sh("mknod c/null c 1 3; echo masters:1:/ $PWD/c ashlar _netdev,dev 0 0 >fstab");
+    rig.sh("LIBMOUNT_FSTAB=fstab " + remount + "; echo >c/null");
+    rig.mustFail(remount + "; echo >c/null", "Permission denied");
+    rig.sh(remount + ",allow_dev; echo >c/null");
+  }
 
   @Test
   void snapshotsAreHiddenAndReadOnly() {
