@@ -91,7 +91,7 @@ final class MetadataRecoveryTest {
       cluster.start();
       put(fs, "kept");
       put(fs, "deleted");
-      cluster.run("metadata", "backup", backup).mustSucceed();
+      cluster.run("metadata", "backup", backup, "--pin", "1s").mustSucceed();
       put(fs, "newer");
       awaitBlocks(fs, 9);
       fs.unlink(Attr.ROOT, "deleted");

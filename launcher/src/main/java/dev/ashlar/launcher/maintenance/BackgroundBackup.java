@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
@@ -43,15 +42,15 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
 
   /**
    * @param interval zero if the cluster takes no backups by itself
+   * @param startMs when this master started
    */
-  public BackgroundBackup(MasterServer master, AshlarFileSystem files, Duration interval) {
+  public BackgroundBackup(
+      MasterServer master, AshlarFileSystem files, Duration interval, long startMs) {
     this.master = master;
     this.interval = interval;
     this.files = files;
     admin = files.admin();
-    firstMs =
-        ProcessHandle.current().info().startInstant().orElseGet(Instant::now).toEpochMilli()
-            + Math.min(interval.toMillis(), FIRST.toMillis());
+    firstMs = startMs + Math.min(interval.toMillis(), FIRST.toMillis());
   }
 
   public static Duration poll(Duration interval) {

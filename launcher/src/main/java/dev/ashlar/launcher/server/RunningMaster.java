@@ -26,6 +26,7 @@ public record RunningMaster(MasterConfig config, MasterServer server, List<Leade
   public static RunningMaster start(MasterConfig config, Duration repackEvery, Duration backupEvery)
       throws IOException {
     try {
+      long startMs = System.currentTimeMillis();
       MasterServer server = MasterServer.start(config);
       return new RunningMaster(
           config,
@@ -49,7 +50,7 @@ public record RunningMaster(MasterConfig config, MasterServer server, List<Leade
                   config,
                   "backup",
                   BackgroundBackup.poll(backupEvery),
-                  (files, _) -> new BackgroundBackup(server, files, backupEvery)),
+                  (files, _) -> new BackgroundBackup(server, files, backupEvery, startMs)),
               new LeaderTask(
                   server,
                   config,
