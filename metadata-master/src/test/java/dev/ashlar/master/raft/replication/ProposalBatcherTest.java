@@ -209,17 +209,18 @@ final class ProposalBatcherTest {
     return reply.get(LONG.toSeconds(), TimeUnit.SECONDS);
   }
 
-  /** Leaves the grouper with nothing under way after an entry of {@code count} commands. */
+  /** Leaves the grouper with nothing under way after {@code count} answers. */
   private void fill(ProposalBatcher g, int count) throws InterruptedException {
     List<Appended> underWay = new ArrayList<>();
     for (int i = 0; i < IN_FLIGHT; i++) {
       var _ = propose(g, 1);
       underWay.add(next());
     }
-    var _ = propose(g, count);
-    underWay.forEach(Appended::succeed);
+    var _ = propose(g, count - 1);
+    underWay.getFirst().succeed();
     Appended filled = next();
-    assertEquals(count, filled.size());
+    assertEquals(count - 1, filled.size());
+    underWay.getLast().succeed(); // only now is it certain to count for the next entry
     filled.succeed();
   }
 }
