@@ -34,7 +34,8 @@ final class ContentSender {
    */
   static void send(AshlarFileSystem fs, @Nullable Attr before, Attr file, ChangeSink sink)
       throws IOException {
-    if (file.size() <= sink.delivered() || (before != null && before.version() == file.version())) {
+    if (file.size() <= sink.delivered()
+        || (before != null && TreeDifferences.isSameVersion(before, file))) {
       return;
     }
     try (FileReader reader = fs.reader(file.inode())) {

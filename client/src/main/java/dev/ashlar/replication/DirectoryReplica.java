@@ -98,4 +98,19 @@ public record DirectoryReplica(
   public Receiver receive(Change.Header header, boolean force) throws IOException {
     return TreeReceiver.begin(fs, world, path, header, force, notices);
   }
+
+  @Override
+  public void requireComplete() throws AshlarException {
+    if (interrupted().isPresent()) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "A transfer into "
+              + path
+              + " has not finished. If it never will, restore the newest 'replica-' snapshot, or accept the present content with 'ashlar snapshot rm "
+              + path
+              + "@"
+              + TreeReceiver.MARKER
+              + "'");
+    }
+  }
 }

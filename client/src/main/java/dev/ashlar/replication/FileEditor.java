@@ -96,7 +96,7 @@ final class FileEditor {
    * before}.
    */
   void cloneFrom(@Nullable Attr before, Attr source) {
-    if (before == null || before.version() != source.version()) {
+    if (before == null || !TreeDifferences.isSameVersion(before, source)) {
       cloneBase = before;
       cloneSource = source;
     }

@@ -82,4 +82,7 @@ public interface Replica {
       }
     }
   }
+
+  /** Fails if an interrupted transfer has left this side in a mixed state. */
+  default void requireComplete() throws IOException {}
 }

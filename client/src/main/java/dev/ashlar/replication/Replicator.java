@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +49,7 @@ public record Replicator(
    * @param current whether to wait for the queued operations of mounts with write-back
    */
   public Point round(boolean force, boolean current) throws IOException {
+    from.requireComplete();
     List<Point> source = from.snapshots();
     Point base = newestCommon(source, to.snapshots()).orElse(null);
     OptionalLong interrupted = to.interrupted();
@@ -64,7 +66,9 @@ public record Replicator(
     Point next =
         from.snapshot(
             SnapshotNames.unused(
-                ownPrefix(), world.wallMs(), source.stream().map(Point::name).toList()),
+                ownPrefix(),
+                world.wallMs(),
+                Stream.concat(source.stream(), to.snapshots().stream()).map(Point::name).toList()),
             current);
     transfer(base, next, force);
     removeOlder(next);

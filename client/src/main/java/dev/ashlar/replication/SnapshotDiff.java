@@ -2,8 +2,6 @@ package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -54,8 +52,9 @@ public final class SnapshotDiff {
   public static void compare(
       AshlarFileSystem fs, long from, long to, Snapshots.Visitor<Item> visitor) throws IOException {
     SnapshotDiff diff = new SnapshotDiff(fs, from, to, visitor);
-    fs.snapshots().compare(from, to, true, diff::entry);
-    fs.snapshots().compare(from, to, false, diff::inode);
+    TreeDifferences differences = new TreeDifferences(fs, from, to);
+    differences.entries(diff::entry);
+    differences.objects(diff::inode);
   }
 
   private void entry(TreeReply.Difference entry) throws IOException {
@@ -69,7 +68,11 @@ public final class SnapshotDiff {
         && inNew.take(before) == null
         && inOld.take(after) == null) {
       visitor.visit(
-          new Item(Kind.CHANGED, newPath, null, NodeType.of(after))); // as an editor saves a file
+          new Item(
+              Kind.CHANGED,
+              newPath,
+              null,
+              NodeType.of(after))); // such as a link with another target
       return;
     }
     if (before != null) {
@@ -115,30 +118,8 @@ public final class SnapshotDiff {
   private void inode(TreeReply.Difference inode) throws IOException {
     Attr before = Objects.requireNonNull(inode.before());
     Attr after = Objects.requireNonNull(inode.after());
-    boolean changed =
-        inode.xattrs()
-            || before.mode() != after.mode()
-            || before.uid() != after.uid()
-            || before.gid() != after.gid()
-            || (!after.isDirectory()
-                && (before.modifiedNs() != after.modifiedNs()
-                    || before.size() != after.size()
-                    || contentDiffers(before, after)));
-    if (changed) {
+    if (inode.xattrs() || TreeDifferences.differ(fs, before, after)) {
       visitor.visit(new Item(Kind.CHANGED, inode.newPath(), null, NodeType.of(after)));
-    }
-  }
-
-  /** A restored file has a new version with the old content. */
-  private boolean contentDiffers(Attr before, Attr after) throws AshlarException {
-    try {
-      return before.version() != after.version()
-          && new ChangedRanges(fs, before, after).next() != null;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.VERSION_GONE) {
-        throw e;
-      }
-      return true; // the live file has changed again
     }
   }
 }

@@ -116,6 +116,19 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   @Override
   public void accept(Change change) throws IOException {
+    try {
+      apply(change);
+    } catch (AshlarException e) {
+      throw e.code() == ErrorCode.LEASE_LOST
+          ? new AshlarException(
+              e.code(),
+              "A file was open for writing elsewhere, or this process was out of touch with the masters for too long: run the command again",
+              e)
+          : e;
+    }
+  }
+
+  private void apply(Change change) throws IOException {
     if (open != null
         && !(change instanceof Change.Data
             || change instanceof Change.Hole

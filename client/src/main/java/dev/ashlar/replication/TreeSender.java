@@ -69,9 +69,10 @@ final class TreeSender implements AutoCloseable {
       sendBelow(new MasterReply.Entry("", root), false);
     } else {
       Locator inNew = new Locator(fs, to);
-      fs.snapshots().compare(from, to, true, entry -> detach(entry, inNew));
-      fs.snapshots().compare(from, to, true, this::attach);
-      fs.snapshots().compare(from, to, false, this::update);
+      TreeDifferences differences = new TreeDifferences(fs, from, to);
+      differences.entries(entry -> detach(entry, inNew));
+      differences.entries(this::attach);
+      differences.objects(this::update);
     }
     tasks.drain();
     sink.accept(new Change.End(metadata(root)));

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.OpenFile;
@@ -19,6 +20,7 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.SnapshotDiff;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
 import java.io.ByteArrayInputStream;
@@ -344,5 +346,26 @@ class TreeReplicationTest {
     assertEquals(2, source.snapshots().size());
     fs.rename(parent, "copy", parent, "away", false, true);
     assertEquals(base.guid(), replicator.newestCommon().orElseThrow().guid());
+  }
+
+  @Test
+  void aRepeatedRestoreKeepsWhatIsRestoredAndNoDifferenceRemains() throws IOException {
+    long root = fs.mkdirs(top + "/again", 0755).inode();
+    long inner = fs.mkdirs(top + "/again/outer/inner", 0755).inode();
+    put(inner, "kept", 9);
+    put(inner, "missing", 9);
+    TreeReply.Snapshot snapshot = fs.snapshots().create(root, "s");
+    fs.unlink(inner, "kept");
+    fs.unlink(inner, "missing");
+    fs.rmdir(fs.lookup(root, "outer").inode(), "inner");
+    fs.rmdir(root, "outer");
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    inner = fs.resolve(top + "/again/outer/inner").attr().inode();
+    long kept = fs.lookup(inner, "kept").inode();
+    fs.unlink(inner, "missing");
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    assertEquals(kept, fs.resolve(top + "/again/outer/inner/kept").attr().inode());
+    assertEquals(describe("/again/.snapshots/s/outer"), describe("/again/outer"));
+    SnapshotDiff.compare(fs, snapshot.root(), root, item -> fail(item.toString()));
   }
 }

@@ -196,7 +196,7 @@ public final class SnapshotCommand extends ActionCommand {
             in.terminal()
                 .out()
                 .println(
-                    "The state before the restore is in "
+                    "Restoring. If this is interrupted, run it again. The state before is in "
                         + in.terminal().printable(snapshot.path())
                         + "@"
                         + safety.name()

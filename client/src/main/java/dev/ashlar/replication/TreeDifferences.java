@@ -1,0 +1,213 @@
+package dev.ashlar.replication;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply.Difference;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The differences between two states of a directory. The masters compare inodes; here an object
+ * that has replaced a similar one under the same name counts as that one. So a tree that was
+ * restored, or saved by an editor, differs only where its content does. Not thread-safe.
+ */
+@NullMarked
+final class TreeDifferences {
+  private static final int PAGE = 1_000;
+
+  private final AshlarFileSystem fs;
+  private final long from;
+  private final long to;
+  private final Locator inOld;
+  private final Locator inNew;
+
+  TreeDifferences(AshlarFileSystem fs, long from, long to) {
+    this.fs = fs;
+    this.from = from;
+    this.to = to;
+    inOld = new Locator(fs, from);
+    inNew = new Locator(fs, to);
+  }
+
+  /** Visits the entries that were added, removed or given to another object. */
+  void entries(Snapshots.Visitor<Difference> visitor) throws IOException {
+    walk(visitor, _ -> {});
+  }
+
+  /** Visits the objects whose attributes or content may differ. */
+  void objects(Snapshots.Visitor<Difference> visitor) throws IOException {
+    fs.snapshots().compare(from, to, false, visitor);
+    walk(
+        _ -> {},
+        pair -> {
+          Attr before = Objects.requireNonNull(pair.before());
+          Attr after = Objects.requireNonNull(pair.after());
+          boolean xattrs = !xattrs(before).equals(xattrs(after));
+          if (xattrs
+              || after.isDirectory()
+              || differ(fs, before, after)
+              || !before.policy().equals(after.policy())) {
+            visitor.visit(
+                new Difference(pair.oldPath(), pair.newPath(), "", before, after, xattrs));
+          }
+        });
+  }
+
+  /** Whether two objects differ in more than their extended attributes and their entries. */
+  static boolean differ(AshlarFileSystem fs, Attr before, Attr after) throws AshlarException {
+    if (before.mode() != after.mode()
+        || before.uid() != after.uid()
+        || before.gid() != after.gid()) {
+      return true;
+    }
+    try {
+      return !after.isDirectory()
+          && (before.modifiedNs() != after.modifiedNs()
+              || before.size() != after.size()
+              || (NodeType.of(after) == NodeType.FILE
+                  && !isSameVersion(before, after)
+                  && new ChangedRanges(fs, before, after).next() != null));
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.VERSION_GONE) {
+        throw e;
+      }
+      return true; // the live file has changed again
+    }
+  }
+
+  static boolean isSameVersion(Attr before, Attr after) {
+    return isSameInode(before, after) && before.version() == after.version();
+  }
+
+  private static boolean isSameInode(Attr before, Attr after) {
+    return SnapshotIds.inode(before.inode()) == SnapshotIds.inode(after.inode());
+  }
+
+  private Map<String, ByteBuffer> xattrs(Attr object) throws AshlarException {
+    Map<String, ByteBuffer> all = new HashMap<>();
+    for (String name : fs.listxattrs(object.inode())) {
+      all.put(name, ByteBuffer.wrap(fs.getxattr(object.inode(), name)));
+    }
+    return all;
+  }
+
+  /**
+   * @param pairs receives each replacement, with its whole paths
+   */
+  private void walk(Snapshots.Visitor<Difference> entries, Snapshots.Visitor<Difference> pairs)
+      throws IOException {
+    Deque<Difference> directories = new ArrayDeque<>();
+    Snapshots.Visitor<Difference> each =
+        entry -> {
+          Attr before = entry.before();
+          Attr after = entry.after();
+          if (before == null || after == null || !isReplacement(before, after)) {
+            entries.visit(entry);
+            return;
+          }
+          Difference pair =
+              new Difference(
+                  Subtrees.child(entry.oldPath(), entry.name()),
+                  Subtrees.child(entry.newPath(), entry.name()),
+                  "",
+                  before,
+                  after,
+                  false);
+          pairs.visit(pair);
+          if (after.isDirectory()) {
+            directories.push(pair);
+          }
+        };
+    fs.snapshots()
+        .compare(
+            from,
+            to,
+            true,
+            entry -> {
+              each.visit(entry);
+              while (!directories.isEmpty()) {
+                compareListings(directories.pop(), each);
+              }
+            });
+  }
+
+  private boolean isReplacement(Attr before, Attr after) throws AshlarException {
+    NodeType type = NodeType.of(after);
+    return NodeType.of(before) == type
+        && (after.isDirectory() || (before.links() == 1 && after.links() == 1))
+        && NodeType.rdev(before) == NodeType.rdev(after)
+        && inNew.take(before) == null
+        && inOld.take(after) == null
+        && (type != NodeType.SYMLINK
+            || fs.readlink(before.inode()).equals(fs.readlink(after.inode())));
+  }
+
+  private void compareListings(Difference pair, Snapshots.Visitor<Difference> visitor)
+      throws IOException {
+    Listing old = new Listing(Objects.requireNonNull(pair.before()).inode(), inNew);
+    Listing now = new Listing(Objects.requireNonNull(pair.after()).inode(), inOld);
+    for (String name = first(old.name(), now.name());
+        name != null;
+        name = first(old.name(), now.name())) {
+      Attr before = old.take(name);
+      Attr after = now.take(name);
+      if (before == null || after == null || !isSameInode(before, after)) {
+        visitor.visit(new Difference(pair.oldPath(), pair.newPath(), name, before, after, false));
+      }
+    }
+  }
+
+  private static @Nullable String first(@Nullable String one, @Nullable String other) {
+    return one == null
+            || (other != null
+                && Arrays.compareUnsigned(other.getBytes(UTF_8), one.getBytes(UTF_8)) < 0)
+        ? other
+        : one;
+  }
+
+  /** The entries of a directory, in the masters' order. */
+  private final class Listing {
+    private final long directory;
+    private final Locator other;
+    private final Deque<MasterReply.Entry> page = new ArrayDeque<>();
+    private String last = "";
+    private boolean more = true;
+
+    Listing(long directory, Locator other) {
+      this.directory = directory;
+      this.other = other;
+    }
+
+    /** The next name; null after the last. */
+    @Nullable String name() throws AshlarException {
+      while (page.isEmpty() && more) {
+        MasterReply.Entries next = fs.readdir(directory, last, PAGE);
+        other.prefetch(next.entries());
+        page.addAll(next.entries());
+        last = page.isEmpty() ? last : page.getLast().name();
+        more = next.more();
+      }
+      return page.isEmpty() ? null : page.getFirst().name();
+    }
+
+    @Nullable Attr take(String name) throws AshlarException {
+      return name.equals(name()) ? page.remove().attr() : null;
+    }
+  }
+}
