@@ -20,7 +20,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -129,7 +128,8 @@ class IdleDefragmentationTest {
     scan(volume, false);
     awaitStart(volume);
     gateway.stopBackgroundWork();
-    assertEquals(Optional.empty(), fs.leaseHolder(volume.inode));
+    // The masters' cleaner may take a turn now. A lease that the gateway kept would never end.
+    Await.until("the lease is free", VolumeRig.LIMIT, () -> fs.leaseHolder(volume.inode).isEmpty());
     scan(volume, false);
   }
 
