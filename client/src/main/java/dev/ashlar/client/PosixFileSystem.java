@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.posix.LockManager;
 import dev.ashlar.client.internal.posix.NodeQueries;
 import dev.ashlar.client.internal.posix.OpenFileTable;
 import dev.ashlar.client.internal.posix.SharedFile;
+import dev.ashlar.client.internal.posix.SharedHandle;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
@@ -132,9 +133,7 @@ public final class PosixFileSystem implements Closeable {
   /** Looks a name up, and checks links as {@link #staleLinks} does, usually in one request. */
   public CheckedLookup lookup(long parent, String name, List<NodeRequest.Link> links)
       throws AshlarException {
-    if (links.size() <= NodeRequest.MAX_LINKS
-        && !writeBack.covers(parent)
-        && links.stream().noneMatch(this::isDelegated)) {
+    if (canCheckInQuery(parent, links)) {
       NodeReply.Answer answer = queries.ask(files.lookupQuery(parent, name), links);
       return new CheckedLookup(
           answer.reply() instanceof MasterReply.AttrReply found ? current(found.attr()) : null,
@@ -149,6 +148,12 @@ public final class PosixFileSystem implements Closeable {
       }
       return new CheckedLookup(null, stale);
     }
+  }
+
+  private boolean canCheckInQuery(long inode, List<NodeRequest.Link> links) {
+    return links.size() <= NodeRequest.MAX_LINKS
+        && !writeBack.covers(inode)
+        && links.stream().noneMatch(this::isDelegated);
   }
 
   /** Those of the remembered names that other clients have changed since. */
@@ -256,13 +261,29 @@ public final class PosixFileSystem implements Closeable {
       }
     }
     try {
-      return submit(command);
+      Attr unchanged = confirmRedundant(command);
+      return unchanged != null ? unchanged : submit(command);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {
         throw e;
       }
       return files.setIfDeleted(command).orElseThrow(() -> e);
     }
+  }
+
+  /**
+   * tar and dpkg give each new file the owner that it already has. A query confirms that faster
+   * than a command would repeat it. Returns null if the command is needed.
+   */
+  private @Nullable Attr confirmRedundant(Command.SetAttr change) throws AshlarException {
+    long inode = change.inode();
+    if (!files.isRedundantChown(change) || writeBack.covers(inode)) {
+      return null;
+    }
+    Attr attr =
+        current(
+            queries.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr());
+    return files.isRedundantChown(change) && queries.lacksXattrs(inode) ? attr : null;
   }
 
   /**
@@ -437,6 +458,27 @@ public final class PosixFileSystem implements Closeable {
     return inMemory != null
         ? new OpenFile(files, writeBack, inMemory)
         : new OpenFile(files, writeBack, files.open(inode, writable));
+  }
+
+  /**
+   * Opens a file for reading, and checks links as {@link #staleLinks} does, usually in one request.
+   */
+  public CheckedOpen openForReading(long inode, List<NodeRequest.Link> links)
+      throws AshlarException {
+    if (!canCheckInQuery(inode, links) || files.find(inode).isPresent()) {
+      List<NodeRequest.Link> stale = staleLinks(links);
+      return new CheckedOpen(open(inode, OpenMode.READ), stale);
+    }
+    List<NodeRequest.Link> stale = new ArrayList<>();
+    SharedHandle handle =
+        files.open(
+            inode,
+            query -> {
+              NodeReply.Answer answer = queries.ask(query, links);
+              stale.addAll(stale(links, answer));
+              return answer.get();
+            });
+    return new CheckedOpen(new OpenFile(files, writeBack, handle), stale);
   }
 
   /**

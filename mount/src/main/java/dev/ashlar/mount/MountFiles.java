@@ -74,9 +74,8 @@ record MountFiles(
     if (mode == OpenMode.WRITE) {
       volumes.checkFile(inodes.inode(node));
     }
-    paths.check(inodes.inode(node));
     long startedNs = System.nanoTime();
-    OpenFile file = ErrorNumbers.onInode(() -> posix.open(inodes.inode(node), mode));
+    OpenFile file = ErrorNumbers.onInode(() -> paths.open(inodes.inode(node), mode));
     if (file.attr().links() == 0 && handles.count(file.inode()) == 0) {
       file.closeInBackground();
       throw new Errno(Errno.ESTALE, "deleted file");

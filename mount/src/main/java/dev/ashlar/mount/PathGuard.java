@@ -1,11 +1,15 @@
 package dev.ashlar.mount;
 
 import dev.ashlar.client.CheckedLookup;
+import dev.ashlar.client.CheckedOpen;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.KernelCache;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.NodeRequest.Link;
@@ -59,6 +63,30 @@ final class PathGuard {
    */
   void check(long... reached) throws AshlarException {
     refuse(posix.staleLinks(linksTo(reached)));
+  }
+
+  /** Opens a file, with the check of its path. */
+  OpenFile open(long inode, OpenMode mode) throws AshlarException {
+    if (mode != OpenMode.READ) {
+      check(inode);
+      return posix.open(inode, mode);
+    }
+    CheckedOpen opened;
+    try {
+      opened = posix.openForReading(inode, linksTo(inode));
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.PERMISSION) {
+        check(inode); // the name may lead to another file by now
+      }
+      throw e;
+    }
+    try {
+      refuse(opened.staleLinks());
+      return opened.file();
+    } catch (Errno stale) {
+      opened.file().closeInBackground();
+      throw stale;
+    }
   }
 
   private List<Link> linksTo(long... reached) {

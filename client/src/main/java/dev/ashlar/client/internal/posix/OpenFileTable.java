@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Detached;
@@ -9,6 +10,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -25,10 +27,14 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** The files that this client has open, by inode. Thread-safe. */
 public final class OpenFileTable {
   private static final int REMEMBERED_FILES = 4_096;
+
+  /** Linux also gives the same ctime to changes within one timer tick. */
+  private static final long CTIME_TICK_NS = 10_000_000;
 
   private record Used(SharedFile file, int users) {}
 
@@ -106,13 +112,23 @@ public final class OpenFileTable {
   }
 
   public SharedHandle open(long inode, boolean writable) throws AshlarException {
+    return open(inode, writable, null);
+  }
+
+  /** Opens a file for reading. {@code sender} sends the request for its extents. */
+  public SharedHandle open(long inode, ExtentPage.Sender sender) throws AshlarException {
+    return open(inode, false, sender);
+  }
+
+  private SharedHandle open(long inode, boolean writable, ExtentPage.@Nullable Sender sender)
+      throws AshlarException {
     lease.checkOpen();
     SharedFile file = use(inode);
     try {
       if (restricted && services.level().atLeast(FeatureLevel.STEPWISE)) {
         recordRights(file, writable);
       }
-      return writable ? file.openForWriting(restricted) : file.openForReading();
+      return writable ? file.openForWriting(restricted) : file.openForReading(sender);
     } catch (Throwable e) {
       release(file);
       throw e;
@@ -242,6 +258,26 @@ public final class OpenFileTable {
   public boolean publishModifiedAt(long inode, long timeNs) throws AshlarException {
     Optional<SharedFile> file = find(inode);
     return !restricted && file.isPresent() && file.get().publishModifiedAt(timeNs);
+  }
+
+  /**
+   * Whether a command would change nothing of an open file, as far as this client knows it. The
+   * masters must check a restricted caller.
+   */
+  public boolean isRedundantChown(Command.SetAttr change) {
+    SharedFile file = find(change.inode()).orElse(null);
+    if (restricted
+        || file == null
+        || !file.isHeld()
+        || file.isDirty()
+        || change.mask() != (Command.SetAttr.UID | Command.SetAttr.GID)) {
+      return false;
+    }
+    Attr attr = file.attr();
+    return attr.uid() == change.uid()
+        && attr.gid() == change.gid()
+        && (attr.mode() & (Attrs.SET_UID | Attrs.SET_GID)) == 0
+        && Math.abs(services.world().wallNs() - attr.changedNs()) < CTIME_TICK_NS;
   }
 
   public void force(SharedHandle handle) throws AshlarException {

@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.read.CommittedFile;
+import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mutex;
@@ -146,6 +147,30 @@ final class PublishedView {
     }
   }
 
+  /** Pins the current version, which spares the next {@link #reader} its request. */
+  void load(ExtentPage.Sender sender) throws AshlarException {
+    try (var _ = refreshing.lock(services.config().masterDeadline())) {
+      long startNs = services.world().nanoTime();
+      long seen = invalidations();
+      install(CommittedFile.open(services, inode, sender));
+      var _ = validated(startNs, seen);
+    }
+  }
+
+  private synchronized long invalidations() {
+    return invalidations;
+  }
+
+  private synchronized @Nullable CommittedFile validated(long startNs, long seen)
+      throws AshlarException {
+    if (closed) {
+      throw ReadableFile.released(inode);
+    }
+    validatedNs = startNs;
+    validatedInvalidations = seen;
+    return reader;
+  }
+
   private synchronized @Nullable CommittedFile validReader() {
     boolean fresh =
         validatedInvalidations == invalidations
@@ -159,10 +184,7 @@ final class PublishedView {
 
   private @Nullable CommittedFile revalidate() throws AshlarException {
     long startNs = services.world().nanoTime();
-    long seen;
-    synchronized (this) {
-      seen = invalidations;
-    }
+    long seen = invalidations();
     if (hasNewestVersion()) {
       refresh();
     }
@@ -173,14 +195,7 @@ final class PublishedView {
         keepIfDeleted(e);
       }
     }
-    synchronized (this) {
-      if (closed) {
-        throw ReadableFile.released(inode);
-      }
-      validatedNs = startNs;
-      validatedInvalidations = seen;
-      return reader;
-    }
+    return validated(startNs, seen);
   }
 
   synchronized boolean isCurrent(CommittedFile candidate) {

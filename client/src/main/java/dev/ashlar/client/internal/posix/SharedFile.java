@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.read.CommittedFile;
+import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -131,12 +132,21 @@ public final class SharedFile {
         .multipliedBy(4);
   }
 
-  SharedHandle openForReading() throws AshlarException {
+  /**
+   * @param sender if not null, sends the first request, and is called in any case
+   */
+  SharedHandle openForReading(ExtentPage.@Nullable Sender sender) throws AshlarException {
     var _ = clientLease.current(); // an earlier loss must not fence the new handle
     SharedHandle handle = new SharedHandle(this, false);
     published.invalidate();
     handles.add(handle); // first, so that a closing writer leaves its hold
     try {
+      if (sender != null) {
+        published.load(sender);
+        if (writing != null) {
+          published.unpin();
+        }
+      }
       var _ = read(handle, ReadableFile::size);
     } catch (Throwable e) {
       handles.remove(handle);

@@ -43,6 +43,13 @@ public final class CommittedFile implements ReadableFile {
     return of(services, StripedReader.open(services, "file " + inode, inode));
   }
 
+  /** Like {@link #open(ClientServices, long)}, with another way to send the request. */
+  public static CommittedFile open(ClientServices services, long inode, ExtentPage.Sender sender)
+      throws AshlarException {
+    ExtentPage first = ExtentPage.open(sender, services.masters().clientId(), inode);
+    return of(services, StripedReader.open(services, "file " + inode, first));
+  }
+
   /** Pins the last version of a deleted file. The caller has pinned an earlier one. */
   public static CommittedFile openDeleted(ClientServices services, Attr last)
       throws AshlarException {

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +26,12 @@ public record ExtentPage(@Nullable Attr attr, long version, List<Extent> extents
 
   /** The page size for scans. */
   public static final int LARGE = 1_000;
+
+  /** Sends a query to the masters, possibly together with others. */
+  @FunctionalInterface
+  public interface Sender {
+    MasterReply query(MasterRequest request) throws AshlarException;
+  }
 
   /** The offset of the next page; {@link Long#MAX_VALUE} after the last. */
   public long end() {
@@ -48,6 +55,13 @@ public record ExtentPage(@Nullable Attr attr, long version, List<Extent> extents
         masters,
         new ExtentRequest.GetExtents(
             inode, version, offset, Long.MAX_VALUE, limit, masters.clientId()));
+  }
+
+  /** The first page of the current version of an inode, pinned. */
+  static ExtentPage open(Sender sender, long client, long inode) throws AshlarException {
+    MasterRequest request =
+        new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, SMALL, client);
+    return of((ExtentReply.Extents) sender.query(request), 0);
   }
 
   /** A page of the current version, not pinned. */

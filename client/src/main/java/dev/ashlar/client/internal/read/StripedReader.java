@@ -67,7 +67,7 @@ public final class StripedReader implements AutoCloseable {
     return open(services, path, ExtentPage.open(services.masters(), path, followLast));
   }
 
-  private static StripedReader open(ClientServices services, String name, ExtentPage first)
+  static StripedReader open(ClientServices services, String name, ExtentPage first)
       throws AshlarException {
     Attr file = requireFile(name, first);
     return new StripedReader(

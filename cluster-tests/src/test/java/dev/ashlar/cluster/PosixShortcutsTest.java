@@ -1,0 +1,94 @@
+package dev.ashlar.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.CheckedOpen;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.Owner;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.NodeRequest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Operations that save a request must still see what other clients have done. */
+class PosixShortcutsTest {
+  private static final Owner USER = new Owner(1000, 100);
+  private static final AttrChange TO_USER = AttrChange.NONE.uid(1000).gid(100);
+  @TempDir static Path clusterDir;
+  private static InProcessCluster cluster;
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(clusterDir, 1, 3);
+    cluster.start();
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void anOpenChecksItsPathInTheSameRequest() throws IOException {
+    try (AshlarFileSystem other = cluster.connect();
+        InterceptedClient wire = new InterceptedClient(ClientConfig.of(cluster.address()));
+        PosixFileSystem posix = new PosixFileSystem(wire.files())) {
+      long dir = other.mkdirs("/open", 0777).inode();
+      long inode;
+      try (OpenFile file = posix.create(dir, "a", 0644, USER, true)) {
+        file.write(0, UTF_8.encode("text"));
+        inode = file.inode();
+      }
+      other.rename(dir, "a", dir, "b", false, false);
+      NodeRequest.Link old = new NodeRequest.Link(dir, "a", inode);
+      AtomicInteger queries = new AtomicInteger();
+      wire.intercept((request, forward) -> {
+        if (request instanceof NodeRequest.Query || request instanceof ExtentRequest.GetExtents) {
+          queries.incrementAndGet();
+        }
+        return forward.get();
+      });
+      CheckedOpen opened =
+          posix.openForReading(inode, List.of(new NodeRequest.Link(dir, "b", inode), old));
+      try (OpenFile file = opened.file()) {
+        assertEquals(1, queries.get());
+        assertEquals(List.of(old), opened.staleLinks());
+        ByteBuffer bytes = ByteBuffer.allocate(10);
+        file.read(0, bytes);
+        assertEquals("text", UTF_8.decode(bytes.flip()).toString());
+
+        CheckedOpen again = posix.openForReading(inode, List.of(old));
+        again.file().close();
+        assertEquals(List.of(old), again.staleLinks());
+      }
+    }
+  }
+
+  @Test
+  void aChownThatLooksRedundantUndoesThatOfAnotherClient() throws IOException {
+    try (AshlarFileSystem other = cluster.connect();
+        AshlarFileSystem own = cluster.connect();
+        PosixFileSystem posix = new PosixFileSystem(own)) {
+      long dir = other.mkdirs("/chown", 0777).inode();
+      for (int i = 0; i < 50; i++) {
+        try (OpenFile file = posix.create(dir, "f" + i, 0644, USER, true)) {
+          other.setattr(file.inode(), AttrChange.NONE.uid(7));
+          assertEquals(1000, posix.setattr(file.inode(), TO_USER).uid());
+          assertEquals(1000, other.getattr(file.inode()).uid());
+        }
+      }
+    }
+  }
+}
