@@ -34,6 +34,11 @@ final class SnapshotCase {
   private static final int MAX_OPERATIONS = 2000;
   private static final int STATS_PER_OPERATION = 20;
 
+  /**
+   * Renames are quick. In shorter rounds, the JIT is still speeding them up during the comparison.
+   */
+  private static final int RENAMES_PER_OPERATION = 5;
+
   private final Settings settings;
   private final AshlarFileSystem fs;
   private final SnapshotTree tree;
@@ -108,7 +113,7 @@ final class SnapshotCase {
   private void liveRound(BiConsumer<String, Parallel.Times> report) throws IOException {
     int count = Math.clamp(settings.files() / 20, 1, MAX_OPERATIONS);
     report.accept("overwrite", each(tree.pick(count), tree::overwrite));
-    int[] renamed = tree.pick(count);
+    int[] renamed = tree.pick(count * RENAMES_PER_OPERATION);
     report.accept("rename", each(renamed, file -> tree.rename(file, "", ".new")));
     each(renamed, file -> tree.rename(file, ".new", ""));
     int[] deleted = tree.pick(count);
