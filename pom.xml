@@ -19,6 +19,7 @@
     <module>client</module>
     <module>volume</module>
     <module>mount</module>
+    <module>s3</module>
     <module>monitor</module>
     <module>launcher</module>
     <module>simulation</module>
@@ -56,6 +57,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>

@@ -8,6 +8,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></dependency>

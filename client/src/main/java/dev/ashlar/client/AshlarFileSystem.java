@@ -355,7 +355,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Starts a new file, which is invisible until it is committed. */
   public FileWriter stage(long parent, String name, StageOptions options) throws AshlarException {
     FileNames.check(name);
-    return stage(parent, List.of(), name, options);
+    return stage(options.at(parent, List.of(), name), options);
   }
 
   /**
@@ -365,22 +365,10 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public FileWriter stageBelow(long directory, String path, StageOptions options)
       throws AshlarException {
-    List<String> names = List.of(path.split("/", -1));
-    try {
-      for (String name : names) {
-        FileNames.check(name);
-      }
-    } catch (AshlarException e) {
-      throw new AshlarException(
-          e.code(), "'" + path + "' is not a relative path to a file: " + e.getMessage(), e);
-    }
-    return stage(directory, names.subList(0, names.size() - 1), names.getLast(), options);
+    return stage(options.below(directory, path), options);
   }
 
-  private FileWriter stage(long parent, List<String> directories, String name, StageOptions options)
-      throws AshlarException {
-
-    PutOptions put = options.at(parent, directories, name);
+  private FileWriter stage(PutOptions put, StageOptions options) throws AshlarException {
     PutWriter writer =
         config.packBytes() == 0 || options.expectedSize() > config.packBytes()
             ? compatibility.stream(put)
@@ -573,6 +561,27 @@ public final class AshlarFileSystem implements AutoCloseable {
         () -> options.commitTimeNs(services.world()));
   }
 
+  /**
+   * Atomically creates a file that consists of ranges of others, and shares their data. The path is
+   * as for {@link #stageBelow}. Data of another policy is re-encoded in the background.
+   */
+  public Attr compose(
+      List<FileRange> ranges,
+      long directory,
+      String path,
+      StageOptions options,
+      CommitOptions commit)
+      throws AshlarException {
+    PutOptions put = options.below(directory, path);
+    return FileCloner.compose(
+        services,
+        ranges.stream()
+            .map(range -> new FileCloner.Source(range.file(), range.offset(), range.length()))
+            .toList(),
+        new PutOptions(commit.applyTo(put.name()), put.mode(), put.policy(), put.expectedSize()),
+        () -> options.commitTimeNs(services.world()));
+  }
+
   /** Sets a file's policy. Its data follows in the background, or with {@link #reencode}. */
   public Attr setPolicy(long inode, String policy) throws AshlarException {
     return Reencoder.setPolicy(services, inode, policy);
@@ -682,6 +691,17 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   public Snapshots snapshots() {
     return new Snapshots(services);
+  }
+
+  /**
+   * @param root the absolute path of the directory that has the buckets
+   */
+  public ObjectStore objects(String root) {
+    return new ObjectStore(services, root);
+  }
+
+  public AccessKeys accessKeys() {
+    return new AccessKeys(services);
   }
 
   public DirectoryQuotas quotas() {

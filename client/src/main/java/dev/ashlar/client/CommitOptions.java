@@ -51,7 +51,15 @@ public final class CommitOptions {
       throw new IllegalArgumentException(
           "A mode must be 0 to 07777, not 0" + Integer.toOctalString(mode));
     }
-    return new CommitOptions(xattrs, condition, mode);
+    return new CommitOptions(xattrs, condition, mode | (directoryMode & CommitFiles.Name.IMPLICIT));
+  }
+
+  /**
+   * Lets {@link ObjectStore#remove} delete the directories that the commit creates, once they are
+   * empty.
+   */
+  public CommitOptions withImplicitDirectories() {
+    return new CommitOptions(xattrs, condition, directoryMode | CommitFiles.Name.IMPLICIT);
   }
 
   CommitFiles.Name applyTo(CommitFiles.Name name) {

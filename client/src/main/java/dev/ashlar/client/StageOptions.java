@@ -1,6 +1,8 @@
 package dev.ashlar.client;
 
 import dev.ashlar.client.internal.file.PutOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.CommitFiles;
 import java.util.List;
@@ -40,6 +42,20 @@ public record StageOptions(
 
   public StageOptions withModified(long ns) {
     return new StageOptions(mode, policy, replace, expectedSize, ns);
+  }
+
+  /** For a relative path, whose names are checked. */
+  PutOptions below(long directory, String path) throws AshlarException {
+    List<String> names = List.of(path.split("/", -1));
+    try {
+      for (String name : names) {
+        FileNames.check(name);
+      }
+    } catch (AshlarException e) {
+      throw new AshlarException(
+          e.code(), "'" + path + "' is not a relative path to a file: " + e.getMessage(), e);
+    }
+    return at(directory, names.subList(0, names.size() - 1), names.getLast());
   }
 
   PutOptions at(long parent, List<String> directories, String name) {

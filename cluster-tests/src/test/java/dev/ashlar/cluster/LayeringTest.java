@@ -133,13 +133,26 @@ class LayeringTest {
       never("dev.ashlar.volume.[log|map|engine]..", CLIENT, CLI, "java.net..", "java.nio.file..");
 
   @ArchTest
-  static final ArchRule ONLY_THE_MONITOR_USES_HTTP_AND_PROMETHEUS =
+  static final ArchRule ONLY_THE_MONITOR_AND_S3_USE_HTTP =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideOutsideOfPackages("dev.ashlar.monitor..", "dev.ashlar.s3..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("io.netty.handler.codec.http..");
+
+  @ArchTest
+  static final ArchRule ONLY_THE_MONITOR_USES_PROMETHEUS =
       ArchRuleDefinition.noClasses()
           .that()
           .resideOutsideOfPackage("dev.ashlar.monitor..")
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage("io.prometheus..", "io.netty.handler.codec.http..");
+          .resideInAPackage("io.prometheus..");
+
+  @ArchTest
+  static final ArchRule S3_USES_ONLY_THE_PUBLIC_CLIENT =
+      never("dev.ashlar.s3..", MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
 
   @ArchTest
   static final ArchRule ONLY_THE_CA_USES_BOUNCY_CASTLE =

@@ -10,6 +10,7 @@ import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.gateway.MountCommand;
 import dev.ashlar.launcher.gateway.NbdCommand;
 import dev.ashlar.launcher.gateway.ReplicateCommand;
+import dev.ashlar.launcher.gateway.S3Command;
 import dev.ashlar.launcher.gateway.UmountCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.UpCommand;
@@ -87,6 +88,7 @@ public final class Main {
                 new VolumeCommand(
                     List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
                 new NbdCommand())));
+    sections.add(new Program.Section("Object storage", List.of(new S3Command())));
     sections.add(
         new Program.Section(
             "Servers of a real cluster",

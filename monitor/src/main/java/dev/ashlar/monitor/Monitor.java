@@ -95,7 +95,7 @@ public final class Monitor implements AutoCloseable {
     routes.require(() -> Probes.chunkServer(server));
   }
 
-  /** Adds the client of an NBD gateway or a mount. */
+  /** Adds the client of a gateway or a mount. */
   public void addGateway(AshlarFileSystem fs, List<String> masterAddresses) {
     ClusterReader reader = reader(masterAddresses); // the gateway's own client waits too long
     metrics.add(out -> LocalMetrics.client(out, fs.stats()));

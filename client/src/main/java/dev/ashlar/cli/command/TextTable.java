@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Rows of text, printed in left-aligned columns. */
-final class TextTable {
+public final class TextTable {
   private TextTable() {}
 
-  static void print(PrintStream out, List<String> head, List<List<String>> rows) {
+  public static void print(PrintStream out, List<String> head, List<List<String>> rows) {
     List<List<String>> all = Stream.concat(Stream.of(head), rows.stream()).toList();
     int[] width = new int[head.size()];
     Arrays.setAll(width, c -> all.stream().mapToInt(row -> row.get(c).length()).max().orElse(0));

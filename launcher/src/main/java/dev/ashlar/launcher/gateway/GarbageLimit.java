@@ -34,7 +34,7 @@ final class GarbageLimit {
 
   /** Watches the heap and the direct buffers until the process ends. */
   static void start(long memoryBytes) {
-    Thread.ofPlatform().daemon().name("nbd-garbage-limit").start(() -> watch(memoryBytes));
+    Thread.ofPlatform().daemon().name("garbage-limit").start(() -> watch(memoryBytes));
   }
 
   private static void watch(long memoryBytes) {

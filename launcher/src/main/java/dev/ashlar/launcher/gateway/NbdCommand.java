@@ -195,11 +195,16 @@ public final class NbdCommand implements CliCommand {
     if (in.has("no-tls")) {
       throw new UsageException("--no-tls needs --socket: a TCP port would be open to all users");
     }
-    String text = in.text("listen", DEFAULT_ADDRESS);
+    return listenAddress(in, DEFAULT_ADDRESS);
+  }
+
+  static InetSocketAddress listenAddress(Invocation in, String defaultAddress)
+      throws UsageException {
+    String text = in.text("listen", defaultAddress);
     int colon = text.lastIndexOf(':');
     if (colon < 1) {
       throw new UsageException(
-          "--listen takes HOST:PORT, such as " + DEFAULT_ADDRESS + ", not '" + text + "'");
+          "--listen takes HOST:PORT, such as " + defaultAddress + ", not '" + text + "'");
     }
     int port = Invocation.integer("The port of --listen", text.substring(colon + 1), 1, 65535);
     try {

@@ -8,6 +8,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.launcher.server.ServerArguments;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,15 +82,18 @@ public final class DownCommand implements CliCommand {
   }
 
   /**
-   * Stops the chunk servers, then the masters. Returns the names of those that had to be killed.
+   * Stops the S3 gateway, the chunk servers, and then the masters. Returns the names of those that
+   * had to be killed.
    */
   static List<String> stop(Map<String, ProcessHandle> running) throws IOException {
-    Map<String, ProcessHandle> masters = new LinkedHashMap<>(running);
-    masters.keySet().removeIf(n -> n.startsWith("server-"));
-    Map<String, ProcessHandle> servers = new LinkedHashMap<>(running);
-    servers.keySet().removeAll(masters.keySet());
-    List<String> killed = Processes.stop(servers, Processes.STOP_TIMEOUT);
-    killed.addAll(Processes.stop(masters, Processes.STOP_TIMEOUT));
+    Map<String, ProcessHandle> left = new LinkedHashMap<>(running);
+    List<String> killed = new ArrayList<>();
+    for (String prefix : List.of(LocalS3.NAME, "server-", "")) {
+      Map<String, ProcessHandle> group = new LinkedHashMap<>(left);
+      group.keySet().removeIf(name -> !name.startsWith(prefix));
+      left.keySet().removeAll(group.keySet());
+      killed.addAll(Processes.stop(group, Processes.STOP_TIMEOUT));
+    }
     return killed;
   }
 }

@@ -59,6 +59,7 @@ public final class LocalCluster {
   /** Starts the missing servers and waits until the cluster is ready. */
   public Started start(boolean detach) throws IOException, InterruptedException {
     Map<String, ProcessHandle> running = Processes.running(directory);
+    running.remove(LocalS3.NAME);
     boolean oneProcess = running.containsKey(EMBEDDED);
     if (settings.processes() ? oneProcess : !oneProcess && !running.isEmpty()) {
       throw new FailedException(
@@ -136,6 +137,14 @@ public final class LocalCluster {
                 + ".");
     printUsage();
     return started;
+  }
+
+  /** Starts the S3 gateway if it is wanted now or was before, and the cluster is ready. */
+  void startS3(boolean wanted) throws IOException, InterruptedException {
+    LocalS3 s3 = new LocalS3(directory, settings);
+    if ((wanted || s3.wasUsed()) && startFailure.isEmpty()) {
+      s3.start(terminal.out());
+    }
   }
 
   private LocalCredentials credentials() {
@@ -379,13 +388,21 @@ public final class LocalCluster {
     }
     terminal.out().println("Running until Ctrl-C.");
     terminal.out().flush();
+    LocalS3 s3 = new LocalS3(directory, settings);
     EmbeddedCluster embedded = started.embedded;
     if (embedded != null) {
-      ServerRunner.untilStopped(embedded::close);
+      ServerRunner.untilStopped(() -> {
+        try (embedded) {
+          s3.stop();
+        }
+      });
       return ExitCode.GOOD;
     }
     Thread.ofPlatform().name("watch").daemon().start(() -> watch(started.processes));
-    ServerRunner.untilStopped(() -> stop(started.processes));
+    ServerRunner.untilStopped(() -> {
+      s3.stop();
+      stop(started.processes);
+    });
     return ExitCode.GOOD;
   }
 

@@ -36,7 +36,7 @@ public final class UpCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--detach]";
+    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--s3] [--detach]";
   }
 
   @Override
@@ -94,6 +94,10 @@ public final class UpCommand implements CliCommand {
                     HttpOption.NAME,
                     "HOST:PORT",
                     "address of the console and metrics, or 'off' (default 'auto': loopback, port P+9 if free)"))
+            .addOption(
+                ServerArguments.flag(
+                    "s3",
+                    "also start an S3 gateway on port P-1, and print a key; stays on for later starts"))
             .addOption(ServerArguments.flag("processes", "run each server in a separate process"))
             .addOption(
                 ServerArguments.flag(
@@ -137,6 +141,7 @@ public final class UpCommand implements CliCommand {
       }
       cluster = new LocalCluster(directory, settings, in.terminal());
       started = cluster.start(in.has("detach"));
+      cluster.startS3(in.has("s3"));
     }
     return cluster.supervise(started);
   }

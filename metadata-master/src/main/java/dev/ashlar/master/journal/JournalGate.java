@@ -22,6 +22,9 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.util.HashSet;
@@ -94,7 +97,9 @@ public final class JournalGate {
         }
         awaitFolds(openJournals(files), onStuck(request), deadlineNs);
         reply = query.run();
-        if (files.isEmpty() || reply instanceof MasterReply.Entries) {
+        if (files.isEmpty()
+            || reply instanceof MasterReply.Entries
+            || reply instanceof ObjectReply.Page) {
           return reply;
         }
       }
@@ -110,7 +115,9 @@ public final class JournalGate {
           MasterRequest.Open _,
           MasterRequest.GetLayout _,
           ExtentRequest.OpenExtents _,
-          CommittedRequest.CommittedLookup _ ->
+          CommittedRequest.CommittedLookup _,
+          ObjectRequest.Find _,
+          ObjectRequest.ListObjects _ ->
           true;
       // Readers pin. The writer and the compactor do not, and want the committed map.
       case ExtentRequest.GetExtents m -> m.version() == ExtentCommand.LATEST && m.client() != 0;
@@ -124,8 +131,10 @@ public final class JournalGate {
       case MasterRequest.Resolve _,
           MasterRequest.Lookup _,
           MasterRequest.ReadDir _,
+          ObjectRequest.ListObjects _,
           CommittedRequest _ ->
           OnStuck.PROCEED;
+      case ObjectRequest.Find m when m.reader() == 0 -> OnStuck.PROCEED;
       default -> OnStuck.FAIL;
     };
   }
@@ -140,6 +149,11 @@ public final class JournalGate {
           case MasterReply.Entries m -> m.entries().stream().map(MasterReply.Entry::attr);
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
 
+          case ObjectReply.Found m -> Stream.ofNullable(m.object()).map(ObjectReply.Node::attr);
+          case ObjectReply.Page m ->
+              m.items().stream()
+                  .flatMap(item -> Stream.ofNullable(item.node()))
+                  .map(ObjectReply.Node::attr);
           default -> Stream.empty();
         };
     return journals.read(t ->
@@ -212,6 +226,7 @@ public final class JournalGate {
     boolean mayDelete =
         switch (command) {
           case Command.Unlink _,
+              ObjectCommand.Remove _,
               Command.Rename _,
               PosixCommand.RenameWithWhiteout _,
               Command.CommitPack _ ->

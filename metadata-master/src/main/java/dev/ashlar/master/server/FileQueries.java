@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.NodeReply;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
 import java.util.Optional;
@@ -77,7 +78,9 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   private CompletableFuture<Message> gated(long client, Message request, JournalGate.Query query)
       throws AshlarException {
     try {
-      if (NodeRequest.Query.accepts(request) || request instanceof TreeRequest) {
+      if (NodeRequest.Query.accepts(request)
+          || request instanceof TreeRequest
+          || request instanceof ObjectRequest) {
         recallDelegations(client, request, query);
       }
       return leader.journalGate().answer(request, query);

@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
@@ -268,6 +269,7 @@ final class MasterRequestHandler implements RpcHandler {
           wrapper.links().size() <= MAX_INLINE_LINKS
               && (wrapper.query() == null || isSmallQuery(wrapper.query()));
       case MasterRequest.Resolve walk -> walk.path().length() <= MAX_INLINE_PATH;
+      case ObjectRequest.Find m -> m.root().length() + m.key().length() <= MAX_INLINE_PATH;
       case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
       case ExtentRequest.GetExtents e ->
           e.limit() <= MAX_INLINE_CHUNKS && e.version() == ExtentCommand.LATEST;

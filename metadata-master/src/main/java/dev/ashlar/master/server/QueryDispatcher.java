@@ -4,6 +4,7 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.FixedChunkQueries;
+import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
@@ -24,6 +25,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.StaleRequest;
@@ -58,6 +60,10 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
       case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
+      case ObjectRequest.Find m when m.reader() != 0 ->
+          leader.content().open(m, leader.view(), leader.tokens());
+      case ObjectRequest m ->
+          node.metadata().read(txn -> new ObjectQueries(new Tables(txn)).answer(m));
       case ScrubRequest.CorrectParity c ->
           node.metadata().proposeAndWait(new ContentLogCommand.CorrectParity(c));
       case ScrubRequest s ->

@@ -32,6 +32,12 @@ public final class Metrics {
       new OperationMetrics(registry, "volume", "volume", IO_ERRORS);
   private final OperationMetrics mounts =
       new OperationMetrics(registry, "mount", "mountpoint", IO_ERRORS);
+  private final OperationMetrics s3 =
+      new OperationMetrics(
+          registry,
+          "s3",
+          "root",
+          List.of("InternalError", "ServiceUnavailable", "InsufficientStorage"));
   private boolean hasJvmMetrics;
 
   public Metrics() {
@@ -52,6 +58,10 @@ public final class Metrics {
 
   public OperationObserver mount(String mountPoint) {
     return mounts.observer(mountPoint);
+  }
+
+  public OperationObserver s3(String root) {
+    return s3.observer(root);
   }
 
   /** Adds a source that each scrape reads. */

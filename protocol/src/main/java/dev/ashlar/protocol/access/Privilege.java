@@ -11,6 +11,9 @@ public enum Privilege {
   WRITE_FILES("the client, admin or master role without --read-only"),
   /** The reply can reveal any file's name or content. */
   READ_ALL("the admin or master role, or the client role without a uid, path or volume"),
+  /** The reply can give the right to change any file. */
+  WRITE_ALL(
+      "the admin or master role, or the client role without a uid, path, volume or --read-only"),
   OBSERVE("the admin or master role"),
   ADMIN("the admin role"),
   MASTER("the master role"),
@@ -36,6 +39,7 @@ public enum Privilege {
       case READ_FILES -> role != IdentityRole.CHUNK_SERVER;
       case WRITE_FILES -> role != IdentityRole.CHUNK_SERVER && !peer.readOnly();
       case READ_ALL -> role != IdentityRole.CHUNK_SERVER && !Caller.of(peer).isRestricted();
+      case WRITE_ALL -> READ_ALL.isGrantedTo(peer) && !peer.readOnly();
       case OBSERVE -> role == IdentityRole.ADMIN || role == IdentityRole.MASTER;
       case ADMIN -> role == IdentityRole.ADMIN;
       case MASTER -> role == IdentityRole.MASTER;

@@ -16,6 +16,8 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -130,6 +132,8 @@ public final class RoleTable {
     require(
         Privilege.READ_ALL,
         MasterRequest.GetToken.class,
+        ObjectRequest.Find.class,
+        ObjectRequest.ListObjects.class,
         MasterRequest.GetLayout.class,
         MasterRequest.Open.class,
         MasterRequest.KeepAlive.class,
@@ -151,7 +155,15 @@ public final class RoleTable {
         RecoveryRequest.GetProtection.class,
         ChunkRequest.ListBlocks.class);
     require(
+        Privilege.WRITE_ALL,
+        ObjectCommand.PutDirectory.class,
+        ObjectCommand.Remove.class,
+        ObjectRequest.Verify.class);
+    require(
         Privilege.ADMIN,
+        ObjectCommand.CreateAccessKey.class,
+        ObjectCommand.RemoveAccessKey.class,
+        ObjectRequest.ListAccessKeys.class,
         MasterRequest.Administer.class,
         FeatureRequest.Upgrade.class,
         MonitorRequest.GetConsole.class,

@@ -10,7 +10,12 @@ import java.util.List;
 public sealed interface Command {
   /** Commands that are declared in other files. */
   sealed interface Extension extends Command
-      permits CommitFiles, ExtentCommand, JournalCommand, PosixCommand, TreeCommand {}
+      permits CommitFiles,
+          ExtentCommand,
+          JournalCommand,
+          ObjectCommand,
+          PosixCommand,
+          TreeCommand {}
 
   /**
    * A client's first command: creates the session that deduplicates its retries. Answered by {@link

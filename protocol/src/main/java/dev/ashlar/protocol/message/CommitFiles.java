@@ -100,6 +100,9 @@ public record CommitFiles(
       String name,
       Condition condition,
       List<Xattr> xattrs) {
+    /** A bit of {@code directoryMode} that makes the directories {@link ObjectCommand#IMPLICIT}. */
+    public static final int IMPLICIT = 1 << 16;
+
     private static final int XATTR_BYTES_PER_UNIT = 256;
 
     /** So that a command creates no more directories than files, which cost as much. */

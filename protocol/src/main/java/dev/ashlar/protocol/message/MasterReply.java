@@ -131,6 +131,9 @@ public sealed interface MasterReply extends Message {
   /** Replies about snapshots, usage and quotas. */
   sealed interface Tree extends MasterReply permits TreeReply {}
 
+  /** Replies to S3 gateways. */
+  sealed interface ObjectAnswer extends MasterReply permits ObjectReply {}
+
   /** Replies about shared files, locks and changes. */
   sealed interface Posix extends MasterReply permits PosixReply {}
 

@@ -158,6 +158,9 @@ public sealed interface MasterRequest extends Message {
   /** Queries about snapshots, usage and quotas. */
   sealed interface Tree extends MasterRequest permits TreeRequest {}
 
+  /** Queries of S3 gateways. */
+  sealed interface ObjectQuery extends MasterRequest permits ObjectRequest {}
+
   /** Long polls and stale reads. */
   sealed interface Posix extends MasterRequest permits PosixRequest, StaleRequest {}
 

@@ -2,53 +2,80 @@ package dev.ashlar.client.internal.file;
 
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Lease;
-import dev.ashlar.client.internal.stripe.StagingFile;
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.NullMarked;
 
-/** Creates a file that shares all data with one version of another. */
+/** Creates a file that shares its data with versions of others. */
+@NullMarked
 public final class FileCloner {
+  /** Commands that are in flight together share the syncs of the log. */
+  private static final int PARALLEL_SOURCES = 16;
+
+  /** A range of a version of a file. */
+  public record Source(Attr file, long offset, long length) {}
+
   private FileCloner() {}
 
-  /** Builds the clone without a name, in steps of bounded cost, and then names it. */
+  /** Clones the current version of a file. An empty policy means the source's. */
   public static Attr cloneFile(
       ClientServices services, long sourceInode, PutOptions options, LongSupplier modifiedNs)
       throws AshlarException {
     services.level().requireExtents("Cloning a file");
-    try (StripedReader source = StripedReader.open(services, "file " + sourceInode, sourceInode);
-        Lease target =
-            StagingFile.create(
-                    services,
-                    options.name().parent(),
-                    options.mode(),
-                    options.policy().isEmpty() ? source.attr().policy() : options.policy(),
-                    false)
-                .lease()) {
-      for (long done = 0; done < source.size(); ) {
-        Command step =
-            new ExtentCommand.CloneRange(
-                target.inode(),
-                target.epoch(),
-                done,
-                sourceInode,
-                source.attr().version(),
-                done,
-                source.size() - done,
-                false);
-        done += services.masters().submit(step, ExtentReply.Cloned.class).length();
+    try (StripedReader source = StripedReader.open(services, "file " + sourceInode, sourceInode)) {
+      String policy = options.policy().isEmpty() ? source.attr().policy() : options.policy();
+      return compose(
+          services,
+          List.of(new Source(source.attr(), 0, source.size())),
+          new PutOptions(options.name(), options.mode(), policy, source.size()),
+          modifiedNs);
+    }
+  }
+
+  /** Builds the file without a name, in steps of bounded cost, and then names it. */
+  public static Attr compose(
+      ClientServices services, List<Source> sources, PutOptions options, LongSupplier modifiedNs)
+      throws AshlarException {
+    services.level().requireExtents("Cloning a file");
+    try (Lease target = options.stage(services, false).lease()) {
+      long size = 0;
+      Deque<CompletableFuture<Boolean>> running = new ArrayDeque<>();
+      for (Source source : sources) {
+        long offset = size;
+        size = Math.addExact(size, source.length);
+        if (sources.size() == 1) {
+          append(services, source, target, offset);
+        } else {
+          running.add(
+              Detached.start(
+                  services.world(),
+                  "ashlar-client-clone",
+                  () -> append(services, source, target, offset)));
+        }
+        while (running.size() >= PARALLEL_SOURCES) {
+          Waits.await(services.world(), running.remove());
+        }
+      }
+      while (!running.isEmpty()) {
+        Waits.await(services.world(), running.remove());
       }
       CommitFiles.File file =
           new CommitFiles.File(
               target.target(ExtentCommand.LATEST, true),
               List.of(),
-              source.size(),
+              size,
               modifiedNs.getAsLong(),
               options.name());
       Attr attr =
@@ -58,6 +85,23 @@ public final class FileCloner {
               .attr();
       target.releasedByCommit();
       return attr;
+    }
+  }
+
+  private static void append(ClientServices services, Source source, Lease target, long offset)
+      throws AshlarException {
+    for (long done = 0; done < source.length; ) {
+      Command step =
+          new ExtentCommand.CloneRange(
+              target.inode(),
+              target.epoch(),
+              offset + done,
+              source.file.inode(),
+              source.file.version(),
+              source.offset + done,
+              source.length - done,
+              false);
+      done += services.masters().submit(step, ExtentReply.Cloned.class).length();
     }
   }
 }

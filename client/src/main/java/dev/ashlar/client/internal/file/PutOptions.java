@@ -4,13 +4,27 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 
 /** A file that is put. The public {@code StageOptions} documents the attributes. */
 public record PutOptions(Name name, int mode, String policy, long expectedSize) {
   /** Creates the file without its name. */
   public StagingFile stage(ClientServices services, boolean withChunk) throws AshlarException {
-    return StagingFile.create(
-        services, Names.existingDirectory(services.masters(), name), mode, policy, withChunk);
+    long directory = Names.existingDirectory(services.masters(), name);
+    while (true) {
+      try {
+        return StagingFile.create(services, directory, mode, policy, withChunk);
+      } catch (AshlarException e) {
+        long tried = directory;
+        if (e.code() == ErrorCode.NOT_FOUND) {
+          directory =
+              Names.existingDirectory(services.masters(), name); // the commit recreates the others
+        }
+        if (directory == tried) {
+          throw e;
+        }
+      }
+    }
   }
 }

@@ -67,7 +67,8 @@ public final class StripedReader implements AutoCloseable {
     return open(services, path, ExtentPage.open(services.masters(), path, followLast));
   }
 
-  static StripedReader open(ClientServices services, String name, ExtentPage first)
+  /** Opens the version of a page that was pinned. */
+  public static StripedReader open(ClientServices services, String name, ExtentPage first)
       throws AshlarException {
     Attr file = requireFile(name, first);
     return new StripedReader(

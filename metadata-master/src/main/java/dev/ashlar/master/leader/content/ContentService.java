@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
@@ -30,6 +31,8 @@ import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -38,6 +41,9 @@ import java.util.function.Function;
 public final class ContentService {
   /** Limits the retries when a file is replaced while it is being opened. */
   private static final int OPEN_ATTEMPTS = 10;
+
+  /** The extents that come with an object. */
+  private static final int FIRST_EXTENTS = 16;
 
   /**
    * Covers changes that were timestamped before a reader opened the file but applied afterwards.
@@ -124,6 +130,41 @@ public final class ContentService {
     }
     throw new AshlarException(
         ErrorCode.RETRY, m.path() + " was replaced while it was being opened");
+  }
+
+  /**
+   * Looks an object up, and opens the same version if it is a file. Errors may be {@link Refusal}s.
+   */
+  public ObjectReply.Found open(ObjectRequest.Find m, ClusterView view, Tokens tokens)
+      throws AshlarException {
+    for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
+      ObjectReply.Found found = metadata.read(txn -> new ObjectQueries(new Tables(txn)).find(m));
+      ObjectReply.Node object = found.object();
+      if (object == null || object.attr().isDirectory()) {
+        return found;
+      }
+      try {
+        Extents first =
+            extents(
+                new GetExtents(
+                    object.attr().inode(),
+                    ExtentCommand.LATEST,
+                    0,
+                    Long.MAX_VALUE,
+                    FIRST_EXTENTS,
+                    m.reader()),
+                view,
+                tokens);
+        if (first.version() == object.attr().version()) {
+          return new ObjectReply.Found(found.bucket(), object, false, "", first);
+        }
+      } catch (Refusal refusal) {
+        if (refusal.reply().code() != ErrorCode.NOT_FOUND) {
+          throw refusal;
+        }
+      }
+    }
+    throw new AshlarException(ErrorCode.RETRY, m.key() + " was changed while it was being opened");
   }
 
   private Extents extents(GetExtents m, ClusterView view, Tokens tokens) {

@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -106,6 +107,7 @@ public final class Metadata {
           Command.Allocate _ ->
           store.full();
       case CloneRange _,
+          ObjectCommand.PutDirectory _,
           PosixCommand.CreateHeld _,
           PosixCommand.Delegate _,
           TreeCommand.CreateSnapshot _,

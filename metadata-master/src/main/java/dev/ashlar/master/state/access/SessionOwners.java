@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,7 @@ public final class SessionOwners {
           case ExtentRequest.Renew m -> m.client();
           case ExtentRequest.GetExtents m -> m.client();
           case ExtentRequest.OpenExtents m -> m.client();
+          case ObjectRequest.Find m -> m.reader();
           case PosixRequest.AwaitRecalls m -> holder(t, m.clientLease());
           case PosixRequest.AwaitLease m -> holder(t, m.hold().clientLease());
           case PosixRequest.TestLock m -> holder(t, m.clientLease());

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -126,6 +127,7 @@ public final class FileNamer {
       if (entry == null) {
         break;
       }
+      TreeGuard.requireLive(entry.inode());
       directory = Inodes.directory(c, entry.inode());
     }
     return new Parents(directory, path.subList(found, path.size()));
@@ -170,18 +172,34 @@ public final class FileNamer {
   /** Gives a file a checked name, which another file loses if it has it. */
   void link(long inode, Name name) {
     Attr file = Inodes.existing(c, inode).attr();
-    Parents parents = resolve(name);
-    long directory = parents.existing.attr().inode();
-    for (String missing : parents.missing) {
-      Command.Mkdir mkdir =
-          new Command.Mkdir(directory, missing, name.directoryMode(), file.uid(), file.gid());
-      directory = new Namespace(c, names).mkdir(mkdir).attr().inode();
-    }
+    long directory = createParents(name, file.uid(), file.gid());
     EntryRow replaced = c.entry(directory, name.name());
     if (replaced != null) {
       names.remove(directory, name.name(), replaced);
     }
     names.add(directory, name.name(), inode);
     name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+  }
+
+  /** Creates the missing directories of a checked name, and returns the last directory. */
+  public long createParents(Name name, int uid, int gid) {
+    Parents parents = resolve(name);
+    long directory = parents.existing.attr().inode();
+    for (String missing : parents.missing) {
+      directory = mkdir(directory, missing, name.directoryMode(), uid, gid);
+    }
+    return directory;
+  }
+
+  /**
+   * @param mode as {@link Name#directoryMode}
+   */
+  public long mkdir(long parent, String name, int mode, int uid, int gid) {
+    Command.Mkdir mkdir = new Command.Mkdir(parent, name, mode & ~Name.IMPLICIT, uid, gid);
+    long directory = new Namespace(c, names).mkdir(mkdir).attr().inode();
+    if ((mode & Name.IMPLICIT) != 0) {
+      new Attributes(c).store(directory, ObjectCommand.IMPLICIT, new byte[0]);
+    }
+    return directory;
   }
 }

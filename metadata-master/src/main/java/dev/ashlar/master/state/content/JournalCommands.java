@@ -52,7 +52,7 @@ public final class JournalCommands {
           ErrorCode.CONFLICT,
           "inode " + m.inode() + ": its policy changed while a journal was being placed");
     }
-    Inodes.dropCapability(c, m.inode());
+    Inodes.dropContentXattrs(c, m.inode());
     long id = c.nextChunk();
     c.put(
         Table.JOURNALS.key(id),

@@ -31,7 +31,7 @@ public final class ExtentEditor {
 
   /** Starts the version after that of {@code file}. */
   public static ExtentEditor next(Changes c, Attr file) {
-    Inodes.dropCapability(c, file.inode());
+    Inodes.dropContentXattrs(c, file.inode());
     return new ExtentEditor(c, file.inode(), file.version() + 1);
   }
 

@@ -1,13 +1,17 @@
 package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
@@ -63,6 +67,15 @@ record CommandTargets(List<Long> directories, List<Long> inodes, List<Long> subt
               .map(CommitFiles.File::name)
               .filter(Objects::nonNull)
               .forEach(name -> addName(t, name));
+      case ObjectCommand.PutDirectory m -> {
+        addName(t, m.name());
+        var _ = addEntry(t, directories.getLast(), m.name().name());
+      }
+      case ObjectCommand.Remove m ->
+          KeyPath.of(t, m.bucket(), m.key()).rows().stream()
+              .map(InodeRow::attr)
+              .filter(Attr::isDirectory)
+              .forEach(attr -> directories.add(attr.inode()));
       case Command.Commit m -> directories.add(m.link().parent());
       case ExtentCommand.CommitExtents m -> directories.add(m.link().parent());
       case Command.CommitPack m ->

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.namespace.PathWalk;
+import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -15,6 +16,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
 import java.util.Map;
@@ -42,6 +44,8 @@ public final class QueryTargets {
     long tree =
         switch (query) {
           case TreeRequest.GetTreeUsage m when m.recall() -> m.directory();
+          case ObjectRequest.ListObjects m ->
+              KeyPath.of(t, m.bucket(), m.directoryKey()).deepestDirectory();
           case TreeRequest.Compare m -> Math.min(m.from(), m.to());
           default -> 0;
         };
@@ -75,6 +79,12 @@ public final class QueryTargets {
               .map(Tables.Found::row)
               .filter(entry -> entry.type() == FileType.DIRECTORY)
               .forEach(entry -> visitor.accept(entry.inode()));
+        }
+      }
+      case ObjectRequest.Find m -> {
+        long bucket = KeyPath.bucket(t, m, visitor);
+        if (bucket != 0) {
+          KeyPath.of(t, bucket, m.key()).rows().forEach(row -> visitor.accept(row.attr().inode()));
         }
       }
       case MasterRequest.Resolve m -> walk(t, m.path(), m.followLast(), visitor);

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
@@ -210,6 +211,14 @@ public final class Inodes {
   public static void dropCapability(Changes c, long inode) {
     if (c.level() >= FeatureLevel.STEPWISE) {
       c.delete(xattrKey(inode, Attrs.CAPABILITY));
+    }
+  }
+
+  /** Removes the extended attributes that hold only for the present content of a file. */
+  public static void dropContentXattrs(Changes c, long inode) {
+    dropCapability(c, inode);
+    if (c.level() >= FeatureLevel.STEPWISE) {
+      c.delete(xattrKey(inode, ObjectCommand.DIGEST));
     }
   }
 

@@ -166,6 +166,8 @@ public final class Keys {
     PINNED_CHUNKS(134),
     /** (~id) of the metadata backups on the cluster's own disks. */
     DISK_BACKUPS(135),
+    /** (id) of the keys for S3 gateways, with their secrets. */
+    ACCESS_KEYS(136),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

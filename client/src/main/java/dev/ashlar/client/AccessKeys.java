@@ -1,0 +1,88 @@
+package dev.ashlar.client;
+
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
+import java.security.SecureRandom;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The keys with which S3 clients sign their requests. Get this object from {@link
+ * AshlarFileSystem#accessKeys}. In a secure cluster, all but {@link #verify} need admin
+ * credentials. Thread-safe.
+ */
+@NullMarked
+public final class AccessKeys {
+  private static final String ID_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+  private static final String SECRET_CHARACTERS = ID_CHARACTERS + "abcdefghijklmnopqrstuvwxyz0189";
+
+  private final ClientServices services;
+
+  /** A new key. The cluster never shows its secret again. */
+  public record Created(AccessKey key, String secret) {}
+
+  AccessKeys(ClientServices services) {
+    this.services = services;
+  }
+
+  /**
+   * @param buckets those that the key can use; empty for all
+   */
+  public Created create(String name, List<String> buckets, boolean readOnly)
+      throws AshlarException {
+    requireSupport();
+    AccessKey key =
+        new AccessKey(
+            "AK" + random(ID_CHARACTERS, 18), name, buckets, readOnly, services.world().wallMs());
+    String secret = random(SECRET_CHARACTERS, 40);
+    services
+        .masters()
+        .submit(new ObjectCommand.CreateAccessKey(key, secret), MasterReply.Done.class);
+    return new Created(key, secret);
+  }
+
+  private static String random(String characters, int length) {
+    StringBuilder text = new StringBuilder();
+    new SecureRandom()
+        .ints(length, 0, characters.length())
+        .forEach(i -> text.append(characters.charAt(i)));
+    return text.toString();
+  }
+
+  /** All keys, by name. */
+  public List<AccessKey> list() throws AshlarException {
+    requireSupport();
+    return services
+        .masters()
+        .query(new ObjectRequest.ListAccessKeys(), ObjectReply.AccessKeys.class)
+        .keys()
+        .stream()
+        .sorted(Comparator.comparing(AccessKey::name))
+        .toList();
+  }
+
+  public void remove(String id) throws AshlarException {
+    requireSupport();
+    services.masters().submit(new ObjectCommand.RemoveAccessKey(id), MasterReply.Done.class);
+  }
+
+  /** See {@link ObjectRequest.Verify}. */
+  public ObjectReply.Verified verify(String id, String scope, String text, String signature)
+      throws AshlarException {
+    return services
+        .masters()
+        .query(new ObjectRequest.Verify(id, scope, text, signature), ObjectReply.Verified.class);
+  }
+
+  /** Fails unless the cluster's feature level has keys and objects. */
+  public void requireSupport() throws AshlarException {
+    FeatureLevel.require(services.level().current(), FeatureLevel.STEPWISE, "S3");
+  }
+}

@@ -1,0 +1,138 @@
+package dev.ashlar.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.client.internal.read.ExtentPage;
+import dev.ashlar.client.internal.read.StripedReader;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The directories below a root as buckets, and their files as objects; see {@link ObjectCommand}.
+ * Get this object from {@link AshlarFileSystem#objects}. It needs feature level 4, and credentials
+ * without limits. Thread-safe.
+ */
+@NullMarked
+public final class ObjectStore {
+  private final ClientServices services;
+  private final String root;
+
+  /**
+   * The result of {@link #open}.
+   *
+   * @param reader null unless the object is a file
+   */
+  public record Opened(ObjectReply.Found found, @Nullable FileReader reader)
+      implements AutoCloseable {
+    @Override
+    public void close() {
+      if (reader != null) {
+        reader.close();
+      }
+    }
+  }
+
+  ObjectStore(ClientServices services, String root) {
+    this.services = services;
+    this.root = root;
+  }
+
+  /** Looks up an object with up to eight extended attributes. The empty key is the bucket's own. */
+  public ObjectReply.Found find(String bucket, String key, List<String> xattrs)
+      throws AshlarException {
+    return services
+        .masters()
+        .query(new ObjectRequest.Find(root, bucket, key, xattrs, 0), ObjectReply.Found.class);
+  }
+
+  /** Like {@link #find}, and opens the version that was found. */
+  public Opened open(String bucket, String key, List<String> xattrs) throws AshlarException {
+    MasterClient masters = services.masters();
+    ObjectReply.Found found =
+        masters.query(
+            new ObjectRequest.Find(root, bucket, key, xattrs, masters.clientId()),
+            ObjectReply.Found.class);
+    ExtentReply.Extents first = found.extents();
+    return new Opened(
+        found,
+        first == null
+            ? null
+            : new PinnedFileReader(StripedReader.open(services, key, ExtentPage.of(first, 0))));
+  }
+
+  /**
+   * Lists the first {@code limit} objects and common prefixes after a key. Fewer mean the end.
+   *
+   * @param delimiter empty for none
+   */
+  public List<ObjectReply.Item> list(
+      long bucket, String prefix, String delimiter, String after, int limit)
+      throws AshlarException {
+    List<ObjectReply.Item> items = new ArrayList<>();
+    byte[] from = (after + '\0').getBytes(UTF_8);
+    while (from != null && items.size() < limit) {
+      int wanted = Math.min(limit - items.size(), ObjectRequest.MAX_ITEMS);
+      ObjectReply.Page page =
+          services
+              .masters()
+              .query(
+                  new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted),
+                  ObjectReply.Page.class);
+      items.addAll(page.items());
+      from = page.next();
+    }
+    return items;
+  }
+
+  /**
+   * Makes a directory an object, and creates it and its parents if they are missing.
+   *
+   * @param path relative to the bucket, without a final slash
+   * @param options must have the {@link ObjectCommand#DIGEST}
+   */
+  public Attr putDirectory(long bucket, String path, boolean replace, CommitOptions options)
+      throws AshlarException {
+    CommitFiles.Name name =
+        options.applyTo(StageOptions.DEFAULT.withReplace(replace).below(bucket, path).name());
+    Command command =
+        new ObjectCommand.PutDirectory(name, services.config().uid(), services.config().gid());
+    return services.masters().submit(command, MasterReply.AttrReply.class).attr();
+  }
+
+  /**
+   * Deletes an object. Returns false if there is none.
+   *
+   * @param expected if not null, fails with EXISTS unless the object still has this version
+   */
+  public boolean remove(long bucket, String key, @Nullable Attr expected) throws AshlarException {
+    CommitFiles.Condition condition =
+        expected == null
+            ? CommitFiles.Condition.ANY
+            : new CommitFiles.Condition(expected.inode(), expected.version());
+    try {
+      services
+          .masters()
+          .submit(new ObjectCommand.Remove(bucket, key, condition), MasterReply.Done.class);
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return false;
+    }
+  }
+}

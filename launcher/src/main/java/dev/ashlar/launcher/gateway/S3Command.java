@@ -1,0 +1,216 @@
+package dev.ashlar.launcher.gateway;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.launcher.process.Logs;
+import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.launcher.server.ServerRunner;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.monitor.Monitor;
+import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.http.HttpServer;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import java.io.File;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Locale;
+import javax.net.ssl.SSLException;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** {@code ashlar s3}: runs an S3 gateway in the foreground, or manages its keys. */
+@NullMarked
+public final class S3Command implements CliCommand {
+  private static final Logger LOG = LoggerFactory.getLogger(S3Command.class);
+  private static final String DEFAULT_ADDRESS = "127.0.0.1:7480";
+  private static final List<String> GATEWAY_OPTIONS =
+      List.of(
+          "listen", "root", "domain", "tls-cert", "tls-key", "upload-expiry", "http", "http-names");
+  private static final long GARBAGE_BYTES = 64L << 20;
+
+  @Override
+  public String name() {
+    return "s3";
+  }
+
+  @Override
+  public String summary() {
+    return "serve directories as S3 buckets, and manage the keys";
+  }
+
+  @Override
+  public String arguments() {
+    return "[--listen HOST:PORT] [--root DIR] | key create NAME | key list | key rm NAME";
+  }
+
+  @Override
+  public String details() {
+    return """
+    Without operands, runs a gateway in the foreground. Each directory below the root is a bucket, and
+    each file in it an object. The gateway stores nothing locally, and any number can run. Every request
+    must be signed with a key.
+    key create NAME  create a key, and print its secret, which cannot be shown again
+    key list         list the keys
+    key rm NAME      remove a key; the gateways refuse it within two seconds
+    """;
+  }
+
+  @Override
+  public Options options() {
+    return Connection.options()
+        .addOptions(HttpOption.options())
+        .addOption(
+            NbdCommand.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
+        .addOption(
+            NbdCommand.value(
+                "root", "DIR", "the directory of the buckets; default " + S3Gateway.DEFAULT_ROOT))
+        .addOption(
+            NbdCommand.value("domain", "NAME", "also serve each bucket at the host BUCKET.NAME"))
+        .addOption(
+            NbdCommand.value("tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM"))
+        .addOption(NbdCommand.value("tls-key", "FILE", "the certificate's private key, in PEM"))
+        .addOption(
+            NbdCommand.value(
+                "upload-expiry",
+                "DURATION",
+                "abort multipart uploads that get no part for this long; default "
+                    + S3Gateway.DEFAULT_UPLOAD_EXPIRY.toDays()
+                    + "d"))
+        .addOption(
+            NbdCommand.value("bucket", "NAME,...", "key create: limit the key to these buckets"))
+        .addOption(null, "read-only", false, "key create: the key cannot change anything")
+        .addOption(null, "json", false, "key create, key list: print JSON");
+  }
+
+  @Override
+  public List<String> examples() {
+    return List.of("bin/ashlar s3 key create backup --bucket photos", "bin/ashlar s3");
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    if (in.operands().isEmpty()) {
+      refuse(in, List.of("bucket", "read-only", "json"), "a gateway");
+      serve(in);
+    } else {
+      refuse(in, GATEWAY_OPTIONS, "keys");
+      S3Keys.run(in);
+    }
+    return ExitCode.GOOD;
+  }
+
+  static void refuse(Invocation in, List<String> options, String subject) throws UsageException {
+    for (String option : options) {
+      if (in.has(option)) {
+        throw new UsageException("--" + option + " does not apply to " + subject);
+      }
+    }
+  }
+
+  private static void serve(Invocation in)
+      throws UsageException, IOException, InterruptedException {
+    S3Gateway.Settings settings = settings(in);
+    String endpoint = in.text("listen", DEFAULT_ADDRESS);
+    HttpSettings http = HttpOption.read(in);
+    Logs.toStandardError();
+    try (AshlarFileSystem fs =
+            AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
+        Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
+      S3Gateway.requireSupport(fs, settings.root());
+      S3Gateway gateway;
+      try {
+        gateway =
+            new S3Gateway(
+                fs,
+                settings,
+                InstantSource.system(),
+                monitor == null ? (_, _, _, _) -> {} : monitor.metrics().s3(settings.root()));
+      } catch (IOException e) {
+        throw new FailedException(
+            "Cannot listen on "
+                + endpoint
+                + ": "
+                + Program.explain(e)
+                + "; choose another --listen",
+            e);
+      }
+      if (monitor != null) {
+        monitor.addGateway(fs, Connection.config(in).masters());
+      }
+      LOG.info(
+          "Serving {} at {}://{}",
+          settings.root(),
+          settings.tls() == null ? "http" : "https",
+          endpoint);
+      if (settings.tls() == null && !settings.address().getAddress().isLoopbackAddress()) {
+        LOG.warn(
+            "Without --tls-cert, anyone on the network can read the objects that are transferred");
+      }
+      GarbageLimit.start(GARBAGE_BYTES);
+      ServerRunner.untilStopped(() -> {
+        try (fs) {
+          gateway.close();
+        }
+      });
+    }
+  }
+
+  private static S3Gateway.Settings settings(Invocation in) throws UsageException, FailedException {
+    String root = in.text("root", S3Gateway.DEFAULT_ROOT);
+    if (!root.startsWith("/")) {
+      throw new UsageException(
+          "--root takes an absolute path in the cluster, such as " + S3Gateway.DEFAULT_ROOT);
+    }
+    String domain = in.text("domain", "").toLowerCase(Locale.ROOT);
+    if (in.has("domain") && !domain.matches("[a-z0-9]([a-z0-9.-]*[a-z0-9])?")) {
+      throw new UsageException("--domain takes a host name without a port, such as s3.example.com");
+    }
+    Duration expiry = in.duration("upload-expiry", S3Gateway.DEFAULT_UPLOAD_EXPIRY);
+    if (expiry.toSeconds() < 1) {
+      throw new UsageException("--upload-expiry must be at least 1s");
+    }
+    return new S3Gateway.Settings(
+        NbdCommand.listenAddress(in, DEFAULT_ADDRESS),
+        root,
+        domain,
+        tls(in),
+        expiry,
+        HttpServer.Limits.DEFAULT);
+  }
+
+  private static @Nullable SslContext tls(Invocation in) throws UsageException, FailedException {
+    String certificate = in.text("tls-cert");
+    String key = in.text("tls-key");
+    if ((certificate == null) != (key == null)) {
+      throw new UsageException("Give both --tls-cert and --tls-key, or neither");
+    }
+    try {
+      return certificate == null
+          ? null
+          : SslContextBuilder.forServer(new File(certificate), new File(key)).build();
+    } catch (SSLException | IllegalArgumentException e) {
+      throw new FailedException(
+          "Cannot use "
+              + certificate
+              + " and "
+              + key
+              + " ("
+              + e.getMessage()
+              + "): give a certificate and its unencrypted key, both in PEM",
+          e);
+    }
+  }
+}

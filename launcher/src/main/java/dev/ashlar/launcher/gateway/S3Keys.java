@@ -1,0 +1,127 @@
+package dev.ashlar.launcher.gateway;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.TextTable;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AccessKeys;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.s3.S3Names;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** {@code ashlar s3 key}. */
+@NullMarked
+final class S3Keys {
+  private static final String USAGE = "'key create NAME', 'key list' or 'key rm NAME'";
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@-]{0,63}");
+
+  private S3Keys() {}
+
+  static void run(Invocation in) throws UsageException, IOException {
+    List<String> operands = in.operands(2, 3, USAGE);
+    String action = operands.get(0) + " " + operands.get(1) + (operands.size() == 3 ? " NAME" : "");
+    switch (action) {
+      case "key create NAME" -> create(in, operands.getLast());
+      case "key list" -> list(in);
+      case "key rm NAME" -> remove(in, operands.getLast());
+      default -> throw new UsageException("Expected " + USAGE + ", or no operands for a gateway");
+    }
+  }
+
+  private static void create(Invocation in, String name) throws UsageException, IOException {
+    if (!NAME.matcher(name).matches()) {
+      throw new UsageException(
+          "Invalid key name '"
+              + name
+              + "': use up to 64 letters, digits and . _ @ -, starting with a letter or digit");
+    }
+    List<String> buckets =
+        in.has("bucket")
+            ? Stream.of(in.text("bucket", "").split(",", -1)).map(String::strip).distinct().toList()
+            : List.of();
+    for (String bucket : buckets) {
+      if (!S3Names.isBucket(bucket) || bucket.contains("*")) {
+        throw new UsageException(
+            "--bucket: '" + bucket + "' is not the name of a bucket; " + S3Names.BUCKET_RULE);
+      }
+    }
+    try (Connection connection = Connection.open(in)) {
+      AccessKeys.Created created =
+          connection.fs().accessKeys().create(name, buckets, in.has("read-only"));
+      PrintStream out = in.terminal().out();
+      if (in.has("json")) {
+        Map<String, Object> fields = fields(created.key());
+        fields.put("secretKey", created.secret());
+        Json.printPretty(fields, out);
+      } else {
+        out.println("Access key: " + created.key().id());
+        out.println("Secret key: " + created.secret());
+        out.println("The secret cannot be shown again.");
+      }
+    }
+  }
+
+  private static Map<String, Object> fields(AccessKey key) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("name", key.name());
+    fields.put("buckets", key.buckets());
+    fields.put("readOnly", key.readOnly());
+    fields.put("created", created(key));
+    fields.put("accessKey", key.id());
+    return fields;
+  }
+
+  private static String created(AccessKey key) {
+    return Instant.ofEpochSecond(key.createdMs() / 1000).toString();
+  }
+
+  private static void list(Invocation in) throws UsageException, IOException {
+    S3Command.refuse(in, List.of("bucket", "read-only"), "'key list'");
+    try (Connection connection = Connection.open(in)) {
+      List<AccessKey> keys = connection.fs().accessKeys().list();
+      if (in.has("json")) {
+        Json.printPretty(keys.stream().map(S3Keys::fields).toList(), in.terminal().out());
+      } else if (!keys.isEmpty()) {
+        TextTable.print(
+            in.terminal().out(),
+            List.of("NAME", "ACCESS KEY", "ACCESS", "CREATED", "BUCKETS"),
+            keys.stream()
+                .map(key ->
+                    List.of(
+                        Terminal.harmless(key.name()),
+                        Terminal.harmless(key.id()),
+                        key.readOnly() ? "read-only" : "read-write",
+                        created(key),
+                        key.buckets().isEmpty()
+                            ? "(all)"
+                            : Terminal.harmless(String.join(",", key.buckets()))))
+                .toList());
+      }
+    }
+  }
+
+  private static void remove(Invocation in, String name) throws UsageException, IOException {
+    S3Command.refuse(in, List.of("bucket", "read-only", "json"), "'key rm'");
+    try (Connection connection = Connection.open(in)) {
+      AccessKeys keys = connection.fs().accessKeys();
+      keys.remove(
+          keys.list().stream()
+              .filter(key -> key.name().equals(name) || key.id().equals(name))
+              .findFirst()
+              .orElseThrow(() ->
+                  new FailedException("There is no key '" + name + "': see 'ashlar s3 key list'"))
+              .id());
+    }
+  }
+}

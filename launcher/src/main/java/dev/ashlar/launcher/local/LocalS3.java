@@ -1,0 +1,112 @@
+package dev.ashlar.launcher.local;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.client.AccessKeys;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.process.JavaCommand;
+import dev.ashlar.launcher.process.PidFile;
+import dev.ashlar.protocol.message.AccessKey;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The S3 gateway of {@code up --s3}, in a process of its own. The file {@code s3.env} has its
+ * endpoint and its key, and makes every later {@code up} start it too.
+ */
+@NullMarked
+record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
+  static final String NAME = "s3";
+
+  /** Below the masters' ports, because those above grow with the number of servers. */
+  private static final int PORT_OFFSET = -1;
+
+  private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(512, 32, 512);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+  private static final String KEY_VARIABLE = "export AWS_ACCESS_KEY_ID=";
+
+  private Path environment() {
+    return directory.root().resolve("s3.env");
+  }
+
+  boolean wasUsed() {
+    return Files.exists(environment());
+  }
+
+  /** Starts the gateway unless it runs, and prints how to use it. The cluster must be ready. */
+  void start(PrintStream out) throws IOException, InterruptedException {
+    int port = settings.port() + PORT_OFFSET;
+    String address = ClusterSettings.HOST + ":" + port;
+    List<String> lines = provideKey("http://" + address);
+    if (!Processes.running(directory).containsKey(NAME)) {
+      Processes.requireFreePorts(List.of(port));
+      Process process =
+          Processes.start(
+              JavaCommand.server(
+                  JavaCommand.Kind.FULL,
+                  MEMORY,
+                  List.of(
+                      "s3",
+                      "--cluster",
+                      settings.address(),
+                      "--listen",
+                      address,
+                      new LocalCredentials(directory, settings).flag(LocalCredentials.ADMIN))),
+              directory.log(NAME));
+      new PidFile(directory.pid(NAME)).claim(process.pid());
+      Processes.awaitPorts(List.of(port), START_TIMEOUT, () -> process.isAlive() ? "" : NAME);
+      if (!process.isAlive()) {
+        throw new FailedException(
+            "The S3 gateway did not start: " + Processes.tail(directory.log(NAME)));
+      }
+    }
+    out.println(
+        "S3 is at http://" + address + ". These settings are also in " + environment() + ":");
+    lines.forEach(line -> out.println("  " + line));
+    out.flush();
+  }
+
+  /** Keeps the stored key while the cluster has it. */
+  private List<String> provideKey(String endpoint) throws IOException {
+    List<String> stored = wasUsed() ? Files.readAllLines(environment()) : List.of();
+    try (AshlarFileSystem fs =
+        AshlarFileSystem.connect(
+            ClientConfig.of(settings.address()),
+            new LocalCredentials(directory, settings).admin())) {
+      List<AccessKey> keys = fs.accessKeys().list();
+      if (keys.stream().anyMatch(key -> stored.contains(KEY_VARIABLE + key.id()))) {
+        return stored;
+      }
+      Set<String> taken = keys.stream().map(AccessKey::name).collect(Collectors.toSet());
+      String name = "local";
+      for (int i = 2; taken.contains(name); i++) {
+        name = "local-" + i;
+      }
+      AccessKeys.Created created = fs.accessKeys().create(name, List.of(), false);
+      List<String> lines =
+          List.of(
+              "export AWS_ENDPOINT_URL=" + endpoint,
+              "export AWS_DEFAULT_REGION=us-east-1",
+              KEY_VARIABLE + created.key().id(),
+              "export AWS_SECRET_ACCESS_KEY=" + created.secret());
+      Path fresh = Files.createTempFile(directory.root(), ".s3", ""); // readable only by its owner
+      Files.move(Files.write(fresh, lines), environment(), StandardCopyOption.ATOMIC_MOVE);
+      return lines;
+    }
+  }
+
+  void stop() throws IOException {
+    Map<String, ProcessHandle> running = Processes.running(directory);
+    running.keySet().retainAll(Set.of(NAME));
+    var _ = Processes.stop(running, Processes.STOP_TIMEOUT);
+  }
+}

@@ -1,0 +1,82 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.security.SignatureV4;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** The keys for S3 gateways. */
+@NullMarked
+public final class AccessKeyTable {
+  record Row(AccessKey key, String secret) {}
+
+  private AccessKeyTable() {}
+
+  static void create(Changes c, ObjectCommand.CreateAccessKey m) {
+    AccessKey key = m.key();
+    if (key.buckets().size() > AccessKey.MAX_BUCKETS
+        || !Stream.concat(Stream.of(key.id(), key.name(), m.secret()), key.buckets().stream())
+            .allMatch(AccessKeyTable::isValid)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "A key has at most "
+              + AccessKey.MAX_BUCKETS
+              + " buckets, and names of 1 to "
+              + AccessKey.MAX_LENGTH
+              + " characters");
+    }
+    List<AccessKey> all = list(c);
+    if (all.stream()
+        .anyMatch(other -> other.name().equals(key.name()) || other.id().equals(key.id()))) {
+      throw new Refusal(
+          ErrorCode.EXISTS,
+          "There is already a key '" + key.name() + "': remove it, or choose another name");
+    }
+    if (all.size() >= AccessKey.MAX_KEYS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A cluster has at most " + AccessKey.MAX_KEYS + " keys: remove one first");
+    }
+    c.put(Table.ACCESS_KEYS.key(key.id()), new Row(key, m.secret()));
+  }
+
+  static void remove(Changes c, String id) {
+    c.delete(Table.ACCESS_KEYS.key(existing(c, id).key.id()));
+  }
+
+  public static List<AccessKey> list(Tables t) {
+    return t.all(Row.class, Table.ACCESS_KEYS.key()).stream()
+        .map(found -> found.row().key)
+        .toList();
+  }
+
+  public static ObjectReply.Verified verify(Tables t, ObjectRequest.Verify m) {
+    Row row = existing(t, m.id());
+    byte[] signingKey = SignatureV4.signingKey(row.secret, m.scope());
+    if (!SignatureV4.matches(signingKey, m.text(), m.signature())) {
+      throw new Refusal(ErrorCode.CONFLICT, "The signature does not match");
+    }
+    return new ObjectReply.Verified(row.key, signingKey);
+  }
+
+  private static Row existing(Tables t, String id) {
+    Row row = isValid(id) ? t.get(Row.class, Table.ACCESS_KEYS.key(id)) : null;
+    if (row == null) {
+      throw new Refusal(ErrorCode.NOT_FOUND, "There is no such access key");
+    }
+    return row;
+  }
+
+  private static boolean isValid(String text) {
+    return !text.isEmpty() && text.length() <= AccessKey.MAX_LENGTH;
+  }
+}

@@ -1,0 +1,107 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.namespace.PathWalk;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectRequest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The inodes along a key, as far as they exist. No symbolic link is followed.
+ *
+ * @param rows the bucket, and then one for each name that exists
+ * @param wantsDirectory whether the key is empty or ends with a slash
+ */
+@NullMarked
+public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDirectory) {
+  public static KeyPath of(Tables t, long bucket, String key) {
+    if (FileNames.toBytes(key).length > ObjectRequest.MAX_KEY_BYTES) {
+      throw new Refusal(
+          ErrorCode.NAME_TOO_LONG, "A key has at most " + ObjectRequest.MAX_KEY_BYTES + " bytes");
+    }
+    List<String> parts = List.of(key.split("/", -1));
+    boolean directory = parts.getLast().isEmpty();
+    List<String> names = directory ? parts.subList(0, parts.size() - 1) : parts;
+    List<InodeRow> rows = new ArrayList<>(List.of(Inodes.directory(t, bucket)));
+    for (String name : names) {
+      Attr parent = rows.getLast().attr();
+      EntryRow entry = parent.isDirectory() ? Inodes.entryIfValid(t, parent.inode(), name) : null;
+      if (entry == null) {
+        break;
+      }
+      rows.add(Inodes.existing(t, entry.inode()));
+    }
+    return new KeyPath(names, rows, directory);
+  }
+
+  /** Returns the inode of a bucket, or 0. Passes each directory on the way to {@code visitor}. */
+  public static long bucket(Tables t, ObjectRequest.Find m, LongConsumer visitor) {
+    Attr root;
+    try {
+      root =
+          new PathWalk(
+                  t, m.root(), true, (directory, _) -> visitor.accept(directory.attr().inode()))
+              .walk()
+              .attr();
+    } catch (Refusal refusal) {
+      if (refusal.reply().code() != ErrorCode.NOT_FOUND) {
+        throw refusal;
+      }
+      return 0;
+    }
+    visitor.accept(root.inode());
+    EntryRow entry = Inodes.entryIfValid(t, root.inode(), m.bucket());
+    return entry != null && entry.type() == FileType.DIRECTORY ? entry.inode() : 0;
+  }
+
+  public static boolean isRegularFile(Attr attr) {
+    return attr.type() == FileType.FILE && NodeType.of(attr) == NodeType.FILE;
+  }
+
+  static boolean hasDigest(Tables t, long inode) {
+    return t.bytes(Inodes.xattrKey(inode, ObjectCommand.DIGEST)) != null;
+  }
+
+  private boolean isComplete() {
+    return rows.size() > names.size();
+  }
+
+  /** The regular file or the directory that the key names, if it is of the right kind. */
+  public @Nullable Attr target() {
+    Attr last = rows.getLast().attr();
+    return isComplete() && (wantsDirectory ? last.isDirectory() : isRegularFile(last))
+        ? last
+        : null;
+  }
+
+  /** Like {@link #target}, except for a directory that is neither an object nor the bucket. */
+  public @Nullable Attr object(Tables t) {
+    Attr target = target();
+    return target == null || !wantsDirectory || names.isEmpty() || hasDigest(t, target.inode())
+        ? target
+        : null;
+  }
+
+  /** See {@code ObjectReply.Found.blocked}. */
+  public boolean isBlocked() {
+    return rows.getLast().attr().isDirectory() != (wantsDirectory || !isComplete());
+  }
+
+  public long deepestDirectory() {
+    Attr last = rows.getLast().attr();
+    return (last.isDirectory() ? last : rows.get(rows.size() - 2).attr()).inode();
+  }
+}

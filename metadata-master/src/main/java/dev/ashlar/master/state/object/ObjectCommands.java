@@ -1,0 +1,145 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectCommand;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Applies an {@link ObjectCommand}. */
+@NullMarked
+public record ObjectCommands(Changes c, DirectoryEntries entries) {
+  /** Bounds the work for a directory to which users have added extended attributes. */
+  private static final int MAX_XATTRS = 16;
+
+  public MasterReply apply(ObjectCommand command) {
+    c.requireLevel(FeatureLevel.STEPWISE, "Object storage");
+    switch (command) {
+      case ObjectCommand.PutDirectory m -> {
+        return new MasterReply.AttrReply(putDirectory(m));
+      }
+      case ObjectCommand.Remove m -> remove(m);
+      case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);
+      case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
+    }
+    return new MasterReply.Done();
+  }
+
+  private Attr putDirectory(ObjectCommand.PutDirectory m) {
+    CommitFiles.Name name = m.name();
+    if (name.weight() > CommitFiles.MAX_NAME_WEIGHT) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE, "The directory has too many parents or extended attributes");
+    }
+    String key =
+        Stream.concat(name.directories().stream(), Stream.of(name.name()))
+            .collect(Collectors.joining("/", "", "/"));
+    KeyPath path = live(name.parent(), key);
+    require(name.condition(), path.object(c), key);
+    name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
+    Attr existing = path.target();
+    long inode;
+    if (existing == null) {
+      FileNamer namer = new FileNamer(c, entries);
+      var _ = namer.check(name);
+      namer.checkQuota(name, () -> 0);
+      if (path.isBlocked()) {
+        throw new Refusal(ErrorCode.NOT_DIRECTORY, key + ": not a directory");
+      }
+      inode =
+          namer.mkdir(
+              namer.createParents(name, m.uid(), m.gid()),
+              name.name(),
+              name.directoryMode(),
+              m.uid(),
+              m.gid());
+    } else {
+      inode = existing.inode();
+      unmark(inode);
+    }
+    name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    return Inodes.existing(c, inode).attr();
+  }
+
+  private void remove(ObjectCommand.Remove m) {
+    KeyPath path = live(m.bucket(), m.key());
+    Attr target = path.target();
+    if (target == null || path.names().isEmpty()) {
+      throw missing(m.key());
+    }
+    require(m.condition(), path.object(c), m.key());
+    if (target.isDirectory()) {
+      unmark(target.inode());
+      if (!isRemovable(target.inode())) {
+        return;
+      }
+    }
+    for (int depth = path.names().size() - 1; depth >= 0; depth--) {
+      long parent = path.rows().get(depth).attr().inode();
+      String name = path.names().get(depth);
+      entries.remove(parent, name, Inodes.entry(c, parent, name));
+      if (!isImplicit(parent) || !isRemovable(parent)) {
+        return;
+      }
+    }
+  }
+
+  private KeyPath live(long bucket, String key) {
+    TreeGuard.requireLive(bucket);
+    KeyPath path = KeyPath.of(c, bucket, key);
+    path.rows().forEach(row -> TreeGuard.requireLive(row.attr().inode()));
+    return path;
+  }
+
+  /** A journal holds synced changes that the version does not count yet. */
+  private void require(CommitFiles.Condition condition, @Nullable Attr object, String key) {
+    if (object == null) {
+      if (condition.expectsFile()) {
+        throw missing(key);
+      }
+    } else if (!condition.equals(CommitFiles.Condition.ANY)
+        && (!condition.equals(new CommitFiles.Condition(object.inode(), object.version()))
+            || Journals.openOf(c, object.inode()) != null)) {
+      throw new Refusal(ErrorCode.EXISTS, key + ": was created or changed since it was read");
+    }
+  }
+
+  private static Refusal missing(String key) {
+    return new Refusal(ErrorCode.NOT_FOUND, key + ": no such object");
+  }
+
+  private void unmark(long directory) {
+    c.delete(Inodes.xattrKey(directory, ObjectCommand.DIGEST));
+    c.keys(Inodes.xattrKey(directory, ObjectCommand.XATTR_PREFIX), MAX_XATTRS).forEach(c::delete);
+  }
+
+  private boolean isImplicit(long directory) {
+    return c.bytes(Inodes.xattrKey(directory, ObjectCommand.IMPLICIT)) != null
+        && !KeyPath.hasDigest(c, directory);
+  }
+
+  /** An empty directory stays if an administrator has configured anything on it. */
+  private boolean isRemovable(long directory) {
+    Attr attr = Inodes.directory(c, directory).attr();
+    return attr.size() == 0
+        && attr.policy().isEmpty()
+        && !SnapshotRow.anyOf(c, directory)
+        && c.bytes(Table.QUOTAS.key(directory)) == null
+        && c.keys(Table.SCHEDULES.key(directory), 1).isEmpty();
+  }
+}

@@ -1,0 +1,53 @@
+package dev.ashlar.protocol.message;
+
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Commands for object storage, which need feature level 4. A bucket is a directory. Its objects are
+ * the regular files below it, and the directories that have a {@link #DIGEST}. A key is the path
+ * from the bucket, and that of a directory ends with a slash. No symbolic link is followed.
+ */
+@NullMarked
+public sealed interface ObjectCommand extends Command.Extension {
+  /** The start of the names of the extended attributes that belong to an object. */
+  String XATTR_PREFIX = "user.s3.";
+
+  /** The extended attribute that describes an object's content. Changing the content removes it. */
+  String DIGEST = XATTR_PREFIX + "digest";
+
+  /** The extended attribute of a directory that goes away with its last object. */
+  String IMPLICIT = "user.s3-implicit";
+
+  /**
+   * Makes a directory an object, and replaces the object's extended attributes. The directory is
+   * created if it is missing. Answered by AttrReply.
+   *
+   * @param name its condition is about the object, not the directory
+   */
+  @Tag(3200)
+  record PutDirectory(CommitFiles.Name name, int uid, int gid) implements ObjectCommand {}
+
+  /**
+   * Deletes an object, and the {@link #IMPLICIT} directories that this leaves empty. The key of an
+   * empty directory deletes that, even if it is no object. Answered by Done.
+   *
+   * @param condition fails with EXISTS if the key has another object
+   */
+  @Tag(3201)
+  record Remove(long bucket, String key, CommitFiles.Condition condition)
+      implements ObjectCommand {}
+
+  /** Fails with EXISTS if another key has the name. Answered by Done. */
+  @Tag(3202)
+  record CreateAccessKey(AccessKey key, String secret) implements ObjectCommand {
+    /** The audit log shows commands. */
+    @Override
+    public String toString() {
+      return "CreateAccessKey[" + key + "]";
+    }
+  }
+
+  /** Answered by Done. */
+  @Tag(3203)
+  record RemoveAccessKey(String id) implements ObjectCommand {}
+}

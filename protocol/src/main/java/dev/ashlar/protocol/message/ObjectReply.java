@@ -1,0 +1,57 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Replies to {@link ObjectRequest}. */
+@NullMarked
+public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
+  /** A file or directory, with those of the requested extended attributes that it has. */
+  record Node(Attr attr, List<CommitFiles.Xattr> xattrs) {
+    public byte @Nullable [] xattr(String name) {
+      for (CommitFiles.Xattr xattr : xattrs) {
+        if (xattr.name().equals(name)) {
+          return xattr.value();
+        }
+      }
+      return null;
+    }
+  }
+
+  /**
+   * @param bucket 0 if it does not exist
+   * @param object null if the key has none
+   * @param blocked whether the key cannot have an object, because a file is where it needs a
+   *     directory, or the reverse
+   * @param policy that of a new file with the key
+   * @param extents the first ones of a file that was opened
+   */
+  @Tag(3220)
+  record Found(
+      long bucket,
+      @Nullable Node object,
+      boolean blocked,
+      String policy,
+      ExtentReply.@Nullable Extents extents)
+      implements ObjectReply {}
+
+  /**
+   * An object, or a common prefix.
+   *
+   * @param node with its {@link ObjectCommand#DIGEST}; null for a prefix
+   */
+  record Item(String key, @Nullable Node node) {}
+
+  /**
+   * @param next where the listing continues; null at its end. A page may be short or empty before
+   */
+  @Tag(3221)
+  record Page(List<Item> items, byte @Nullable [] next) implements ObjectReply {}
+
+  @Tag(3222)
+  record AccessKeys(List<AccessKey> keys) implements ObjectReply {}
+
+  @Tag(3223)
+  record Verified(AccessKey key, byte[] signingKey) implements ObjectReply {}
+}

@@ -1,0 +1,55 @@
+package dev.ashlar.protocol.message;
+
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Queries about the buckets and objects of {@link ObjectCommand}. They need feature level 4. */
+@NullMarked
+public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
+  /** The longest key, in bytes of UTF-8. */
+  int MAX_KEY_BYTES = 1_024;
+
+  /** The most items in a page. */
+  int MAX_ITEMS = 1_024;
+
+  /**
+   * Looks up a key. Answered by {@link ObjectReply.Found}.
+   *
+   * @param root the path of the directory that has the buckets
+   * @param key empty for the bucket itself
+   * @param xattrs the extended attributes to return
+   * @param reader the client for which a file is opened and pinned, or 0
+   */
+  @Tag(3210)
+  record Find(String root, String bucket, String key, List<String> xattrs, long reader)
+      implements ObjectRequest {}
+
+  /**
+   * Lists objects in the byte order of their keys. Files that no key can name are left out.
+   * Answered by {@link ObjectReply.Page}.
+   *
+   * @param delimiter keys that have it after the prefix are cut there, and listed once
+   * @param from the lowest key to list, in UTF-8
+   */
+  @Tag(3211)
+  record ListObjects(long bucket, String prefix, String delimiter, byte[] from, int limit)
+      implements ObjectRequest {
+    /** The key of the directory that has all keys with the prefix. */
+    public String directoryKey() {
+      return prefix.substring(0, prefix.lastIndexOf('/') + 1);
+    }
+  }
+
+  /** Answered by {@link ObjectReply.AccessKeys}. */
+  @Tag(3212)
+  record ListAccessKeys() implements ObjectRequest {}
+
+  /**
+   * Checks a signature of {@link dev.ashlar.protocol.security.SignatureV4}. Fails with NOT_FOUND
+   * for an unknown key, and with CONFLICT for a wrong signature. So a secret never leaves the
+   * masters, and a gateway learns a signing key only from a request that was signed with it.
+   * Answered by {@link ObjectReply.Verified}.
+   */
+  @Tag(3213)
+  record Verify(String id, String scope, String text, String signature) implements ObjectRequest {}
+}

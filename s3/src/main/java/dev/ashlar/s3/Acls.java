@@ -1,0 +1,40 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.XmlWriter;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Every bucket and object has the private ACL, and no other can be set. */
+@NullMarked
+record Acls(Storage storage) {
+  void get(Call call) throws IOException {
+    requireTarget(call.request());
+    call.response()
+        .send(
+            Call.addOwner(new XmlWriter("AccessControlPolicy"), "Owner")
+                .start("AccessControlList")
+                .start("Grant")
+                .start(
+                    "Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"CanonicalUser\"")
+                .add("ID", Call.OWNER)
+                .add("DisplayName", Call.OWNER)
+                .end()
+                .add("Permission", "FULL_CONTROL"));
+  }
+
+  /** {@link Routes} has checked the header. */
+  void put(Call call) throws IOException {
+    requireTarget(call.request());
+    if (call.request().header("x-amz-acl") == null
+        || call.body(Call.SMALL_DOCUMENT_BYTES).length > 0) {
+      throw Routes.unsupported("An ACL other than the canned one 'private'");
+    }
+    call.response().send(200);
+  }
+
+  private void requireTarget(Request request) throws IOException {
+    var _ = StoredObject.require(storage.find(request.bucket(), request.key(), List.of()));
+  }
+}

@@ -1,0 +1,163 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.Uris;
+import dev.ashlar.s3.wire.XmlElement;
+import dev.ashlar.s3.wire.XmlWriter;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+
+/** The operations on whole buckets. */
+@NullMarked
+record Buckets(Storage storage) {
+  private static final int MAX_LISTED = 10_000;
+  private static final int PAGE = 1_000;
+
+  /** No key reaches deeper. */
+  private static final int MAX_DEPTH = ObjectRequest.MAX_KEY_BYTES / 2;
+
+  void list(Call call) throws IOException {
+    Request request = call.request();
+    int limit = Math.clamp(request.count("max-buckets", MAX_LISTED), 1, MAX_LISTED);
+    call.takeDocumentSlot();
+    List<MasterReply.Entry> found =
+        buckets(
+            Listings.fromToken(request.parameter("continuation-token")),
+            limit + 1,
+            name -> name.startsWith(request.parameter("prefix")) && call.accessKey().covers(name));
+    XmlWriter xml =
+        Call.addOwner(new XmlWriter("ListAllMyBucketsResult"), "Owner").start("Buckets");
+    // The access time of a directory is that of its creation.
+    found.stream()
+        .limit(limit)
+        .forEach(bucket ->
+            xml.start("Bucket")
+                .add("Name", bucket.name())
+                .addTime("CreationDate", Instant.EPOCH.plusNanos(bucket.attr().accessedNs()))
+                .end());
+    call.response()
+        .send(
+            xml.end()
+                .add("Prefix", request.query().get("prefix"))
+                .add(
+                    "ContinuationToken",
+                    found.size() > limit ? Listings.toToken(found.get(limit - 1).name()) : null));
+  }
+
+  /** At least {@code wanted}, if there are so many. */
+  private List<MasterReply.Entry> buckets(String start, int wanted, Predicate<String> filter)
+      throws AshlarException {
+    List<MasterReply.Entry> found = new ArrayList<>();
+    try {
+      long root = storage.fs().resolve(storage.root()).attr().inode();
+      for (String after = start; after != null && found.size() < wanted; ) {
+        MasterReply.Entries page = storage.fs().readdir(root, after, PAGE);
+        page.entries().stream()
+            .filter(entry ->
+                entry.attr().isDirectory()
+                    && S3Names.isBucket(entry.name())
+                    && filter.test(entry.name()))
+            .forEach(found::add);
+        after = page.more() ? page.entries().getLast().name() : null;
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+    return found;
+  }
+
+  /** As in the region us-east-1, creating a bucket again succeeds and changes nothing. */
+  void create(Call call) throws IOException {
+    String name = call.request().bucket();
+    if (!S3Names.isNewBucket(name) && storage.objects().find(name, "", List.of()).bucket() == 0) {
+      throw S3Error.INVALID_BUCKET_NAME.because(
+          "The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
+    }
+    byte[] body = call.body(Call.SMALL_DOCUMENT_BYTES);
+    for (XmlElement setting :
+        body.length == 0
+            ? List.<XmlElement>of()
+            : XmlElement.parse(body, "CreateBucketConfiguration").children()) {
+      if (!setting.name().equals("LocationConstraint")) {
+        throw Routes.unsupported(setting.name() + " in CreateBucketConfiguration");
+      }
+    }
+    try {
+      storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS) {
+        throw e;
+      }
+      if (storage.objects().find(name, "", List.of()).bucket() == 0) {
+        throw S3Error.BUCKET_ALREADY_EXISTS.because(
+            "A file or a link has the name of the bucket", e);
+      }
+    }
+    call.response().headers().set("Location", "/" + Uris.encode(name));
+    call.response().send(200);
+  }
+
+  void head(Call call) throws IOException {
+    var _ = storage.bucket(call.request().bucket());
+    call.response().headers().set("x-amz-bucket-region", "us-east-1").setInt("Content-Length", 0);
+    call.response().send(200);
+  }
+
+  /** Answers with a configuration that has only defaults. */
+  void sendEmpty(Call call, String root) throws IOException {
+    var _ = storage.bucket(call.request().bucket());
+    call.response().send(new XmlWriter(root));
+  }
+
+  /** Empty directories go with the bucket, because a listing of its keys does not show them. */
+  void delete(Call call) throws IOException {
+    String name = call.request().bucket();
+    long bucket = storage.bucket(name);
+    try {
+      if (storage.objects().list(bucket, "", "", "", 1).isEmpty()
+          && hasOnlyDirectories(bucket, 0, false)) {
+        var _ = hasOnlyDirectories(bucket, 0, true);
+      }
+      storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
+    } catch (AshlarException e) {
+      throw e.code() == ErrorCode.NOT_EMPTY
+          ? S3Error.BUCKET_NOT_EMPTY.because(String.valueOf(e.getMessage()), e)
+          : e;
+    }
+    new Uploads(storage).discardAll(bucket);
+    call.response().send(204);
+  }
+
+  /** Whether a tree has neither files nor snapshots. With {@code remove}, it is emptied too. */
+  private boolean hasOnlyDirectories(long directory, int depth, boolean remove)
+      throws AshlarException {
+    if (depth > MAX_DEPTH || !storage.fs().snapshots().list(directory).isEmpty()) {
+      return false;
+    }
+    for (String after = ""; after != null; ) {
+      MasterReply.Entries page = storage.fs().readdir(directory, after, 16);
+      for (MasterReply.Entry entry : page.entries()) {
+        if (!entry.attr().isDirectory()
+            || !hasOnlyDirectories(entry.attr().inode(), depth + 1, remove)) {
+          return false;
+        }
+        if (remove) {
+          storage.fs().rmdir(directory, entry.name());
+        }
+      }
+      after = page.more() ? page.entries().getLast().name() : null;
+    }
+    return true;
+  }
+}

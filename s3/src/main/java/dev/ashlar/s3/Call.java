@@ -1,0 +1,118 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.XmlElement;
+import dev.ashlar.s3.wire.XmlWriter;
+import java.io.IOException;
+import org.jspecify.annotations.NullMarked;
+
+/** A request whose sender is known, and its response. */
+@NullMarked
+final class Call implements AutoCloseable {
+  /** The one account that all keys belong to. */
+  static final String OWNER = "ashlar";
+
+  /** The limit of an extended attribute. */
+  static final int SMALL_DOCUMENT_BYTES = 64 << 10;
+
+  static final int LARGE_DOCUMENT_BYTES = 4 << 20;
+
+  /**
+   * The slots of a gateway.
+   *
+   * @param documents for requests and responses with large XML documents
+   * @param streams for transfers with large buffers. Others go on with small ones
+   */
+  record Memory(Slots documents, Slots streams) {}
+
+  private final Request request;
+  private final AccessKey key;
+  private final Payload payload;
+  private final Response response;
+  private final Memory memory;
+  private boolean hasDocumentSlot;
+  private boolean hasStreamSlot;
+
+  Call(Request request, AccessKey key, Payload payload, Response response, Memory memory) {
+    this.request = request;
+    this.key = key;
+    this.payload = payload;
+    this.response = response;
+    this.memory = memory;
+  }
+
+  Request request() {
+    return request;
+  }
+
+  AccessKey accessKey() {
+    return key;
+  }
+
+  Payload payload() {
+    return payload;
+  }
+
+  Response response() {
+    return response;
+  }
+
+  void requireAccess(String bucket, boolean writes) throws S3Exception {
+    if (!key.covers(bucket) || (writes && key.readOnly())) {
+      throw S3Error.ACCESS_DENIED.because(
+          "The key '"
+              + key.name()
+              + "' "
+              + (key.covers(bucket) ? "is read-only" : "is for other buckets"));
+    }
+    if (!S3Names.isBucket(bucket)) {
+      throw S3Error.INVALID_BUCKET_NAME.because(
+          "The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
+    }
+  }
+
+  void takeDocumentSlot() throws IOException {
+    if (!hasDocumentSlot) {
+      memory.documents.take();
+      hasDocumentSlot = true;
+    }
+  }
+
+  boolean tryTakeStreamSlot() {
+    hasStreamSlot = hasStreamSlot || memory.streams.tryTake();
+    return hasStreamSlot;
+  }
+
+  /** Reads and verifies the whole body. */
+  byte[] body(int maxBytes) throws IOException {
+    if (maxBytes > SMALL_DOCUMENT_BYTES
+        && (payload.length() < 0 || payload.length() > SMALL_DOCUMENT_BYTES)) {
+      takeDocumentSlot();
+    }
+    return payload.limitedTo(maxBytes).readAll();
+  }
+
+  /** Like {@link #body}, with the checksum of the request. */
+  XmlElement document(String root, int maxBytes) throws IOException {
+    var _ = payload.withChecksum(null);
+    return XmlElement.parse(body(maxBytes), root);
+  }
+
+  static XmlWriter addOwner(XmlWriter xml, String tag) {
+    return xml.start(tag).add("ID", OWNER).add("DisplayName", OWNER).end();
+  }
+
+  @Override
+  public void close() {
+    if (hasDocumentSlot) {
+      memory.documents.release();
+    }
+    if (hasStreamSlot) {
+      memory.streams.release();
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package dev.ashlar.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.wire.Algorithm;
+import dev.ashlar.s3.wire.Checksum;
+import dev.ashlar.s3.wire.XmlWriter;
+import io.netty.handler.codec.http.HttpHeaders;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What S3 reports about the content of an object or a part.
+ *
+ * <p>The masters remove the stored form when the content changes. It also has the file's size and
+ * time, because programs copy extended attributes to other content.
+ *
+ * @param etag without quotes
+ * @param upload the multipart upload that made the object; empty for none
+ */
+@NullMarked
+record Digest(String etag, @Nullable Checksum checksum, String upload) {
+  private static final Pattern ETAG = Pattern.compile("[0-9a-f]{32}(-\\d{1,5})?");
+  private static final Pattern CHECKSUM = Pattern.compile("([A-Za-z0-9+/]+={0,2})(-\\d{1,5})?");
+
+  static Digest of(Payload.Result data) {
+    return new Digest(data.md5(), data.checksum(), "");
+  }
+
+  /** The stored digest, or one that the version of the file determines. */
+  static Digest of(ObjectReply.Node node) {
+    Attr attr = node.attr();
+    Map<String, String> fields = Xattrs.read(node, Xattrs.DIGEST);
+    String etag = fields.getOrDefault("etag", "");
+    boolean current =
+        attr.isDirectory()
+            || (Long.toString(attr.size()).equals(fields.get("size"))
+                && Long.toString(attr.modifiedNs()).equals(fields.get("modified")));
+    return current && ETAG.matcher(etag).matches()
+        ? new Digest(etag, checksum(fields), fields.getOrDefault("upload", ""))
+        : new Digest(
+            identify(attr, "") + "-1", null, ""); // the dash tells clients that it is no MD5
+  }
+
+  private static @Nullable Checksum checksum(Map<String, String> fields) {
+    for (Algorithm algorithm : Algorithm.values()) {
+      Matcher value = CHECKSUM.matcher(fields.getOrDefault(algorithm.name(), ""));
+      if (value.matches() && value.group(1).length() == 4 * Math.ceilDiv(algorithm.bytes(), 3)) {
+        return new Checksum(algorithm, value.group());
+      }
+    }
+    return null;
+  }
+
+  /** Looks like an MD5, and identifies a version of a file, or a range of it. */
+  static String identify(Attr file, String range) {
+    String identity = file.inode() + " " + file.version() + " " + file.modifiedNs() + " " + range;
+    return HexFormat.of().formatHex(Algorithm.digest("MD5").digest(identity.getBytes(UTF_8)));
+  }
+
+  String quoted() {
+    return '"' + etag + '"';
+  }
+
+  /** Whether an ETag from a client, with or without quotes, is this one. */
+  boolean hasEtag(String given) {
+    return given.strip().replace("\"", "").equals(etag);
+  }
+
+  CommitOptions addTo(CommitOptions options, long size, long modifiedNs) {
+    Map<String, String> fields =
+        new TreeMap<>(
+            Map.of(
+                "etag", etag, "size", Long.toString(size), "modified", Long.toString(modifiedNs)));
+    if (checksum != null) {
+      fields.put(checksum.algorithm().name(), checksum.value());
+    }
+    if (!upload.isEmpty()) {
+      fields.put("upload", upload);
+    }
+    return Xattrs.with(options, Xattrs.DIGEST, fields);
+  }
+
+  void addTo(HttpHeaders headers) {
+    headers.set("ETag", quoted());
+    if (checksum != null) {
+      checksum.addTo(headers);
+    }
+  }
+
+  XmlWriter addTo(XmlWriter xml) {
+    xml.add("ETag", quoted());
+    if (checksum != null) {
+      checksum.addTo(xml);
+    }
+    return xml;
+  }
+}

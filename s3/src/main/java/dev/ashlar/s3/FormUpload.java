@@ -1,0 +1,149 @@
+package dev.ashlar.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.auth.PostPolicy;
+import dev.ashlar.s3.wire.FormReader;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.Uris;
+import dev.ashlar.s3.wire.XmlElement;
+import dev.ashlar.s3.wire.XmlWriter;
+import io.netty.handler.codec.http.DefaultHttpHeaders;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.NullMarked;
+
+/** PostObject: an upload from an HTML form, with a signed policy. */
+@NullMarked
+final class FormUpload {
+  private FormUpload() {}
+
+  static boolean matches(Request request) {
+    return request.method().equals("POST")
+        && !request.bucket().isEmpty()
+        && request.key().isEmpty()
+        && request.query().isEmpty();
+  }
+
+  static void run(
+      Storage storage,
+      Authenticator authenticator,
+      Request head,
+      Response response,
+      Call.Memory memory)
+      throws IOException {
+    FormReader reader = new FormReader(response.exchange(), head.headers().get("content-type", ""));
+    Map<String, String> form = readFields(reader, head.bucket());
+    PostPolicy policy = authenticator.authenticate(form);
+    Request request = toPut(head.bucket(), form);
+    try (Call call =
+        new Call(
+            request,
+            policy.key(),
+            Payload.of(request.headers(), policy, reader),
+            response,
+            memory)) {
+      call.requireAccess(request.bucket(), true);
+      S3Names.requireKey(request.key());
+      Routes.requireSupported(request.headers());
+      var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
+      String tagging = form.get("tagging");
+      Metadata metadata =
+          new Metadata(
+              Metadata.of(request).headers(),
+              tagging == null
+                  ? Map.of()
+                  : Tags.parse(
+                      XmlElement.parse(tagging.getBytes(UTF_8), "Tagging"), Tags.MAX_OF_OBJECT));
+      String redirect =
+          Uris.toHeader(
+              form.getOrDefault("success_action_redirect", form.getOrDefault("redirect", "")));
+      Digest digest = new Target(storage, request).put(call, metadata);
+      digest.addTo(response.headers());
+      if (redirect.isEmpty()) {
+        answer(
+            response, head.path(), request, digest, form.getOrDefault("success_action_status", ""));
+      } else {
+        response
+            .headers()
+            .set(
+                "Location",
+                redirect
+                    + (redirect.contains("?") ? "&" : "?")
+                    + "bucket="
+                    + Uris.encode(request.bucket())
+                    + "&key="
+                    + Uris.encode(request.key())
+                    + "&etag="
+                    + Uris.encode(digest.quoted()));
+        response.send(303);
+      }
+    }
+  }
+
+  /** Stops at the content of the file. */
+  private static Map<String, String> readFields(FormReader reader, String bucket)
+      throws IOException {
+    Map<String, String> form = new HashMap<>();
+    for (FormReader.Part part = reader.nextPart(); part != null; part = reader.nextPart()) {
+      if (part.name().equals("file")) {
+        String key = form.get("key");
+        if (key == null) {
+          break;
+        }
+        form.put("key", key.replace("${filename}", part.filename().replaceFirst(".*[/\\\\]", "")));
+        form.put("bucket", bucket);
+        return form;
+      }
+      if (form.put(part.name(), reader.text()) != null) {
+        throw S3Error.INVALID_ARGUMENT.because("The form has the field " + part.name() + " twice");
+      }
+    }
+    throw S3Error.INVALID_ARGUMENT.because(
+        "The form needs the field 'key', and after it the field 'file'");
+  }
+
+  private static Request toPut(String bucket, Map<String, String> form) throws S3Exception {
+    Request put =
+        new Request(
+            "PUT",
+            "",
+            bucket,
+            form.getOrDefault("key", ""),
+            new TreeMap<>(),
+            new DefaultHttpHeaders());
+    for (Map.Entry<String, String> field : form.entrySet()) {
+      String name = field.getKey().equals("acl") ? "x-amz-acl" : field.getKey();
+      if (Authenticator.isAmzName(name)
+          || Metadata.STANDARD.contains(name)
+          || name.equals("content-md5")) {
+        put.addHeader(name, field.getValue());
+      }
+    }
+    return put;
+  }
+
+  private static void answer(
+      Response response, String path, Request request, Digest digest, String status)
+      throws IOException {
+    String location = Uris.encodePath(S3Names.path(path) + "/" + request.key());
+    response.headers().set("Location", location);
+    if (status.equals("201")) {
+      response.send(
+          201,
+          new XmlWriter("PostResponse")
+              .add("Location", location)
+              .add("Bucket", request.bucket())
+              .add("Key", request.key())
+              .add("ETag", digest.quoted()));
+    } else {
+      response.send(status.equals("200") ? 200 : 204);
+    }
+  }
+}

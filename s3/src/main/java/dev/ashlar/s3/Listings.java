@@ -1,0 +1,159 @@
+package dev.ashlar.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.Uris;
+import dev.ashlar.s3.wire.XmlWriter;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.util.Base64;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** ListObjects, ListObjectsV2 and ListObjectVersions. Each object has the one version "null". */
+@NullMarked
+record Listings(Storage storage) {
+  static final int MAX_KEYS = 1_000;
+
+  /**
+   * @param next the last key, if more follow
+   */
+  private record Page(List<ObjectReply.Item> items, int limit, @Nullable String next) {}
+
+  void listV1(Call call) throws IOException {
+    Request request = call.request();
+    UnaryOperator<String> encode = encoding(request);
+    Page page = fetch(call, request.parameter("marker"));
+    // Clients do not decode the prefix in this version.
+    XmlWriter xml =
+        head("ListBucketResult", request, page)
+            .addDisplayed("Prefix", request.parameter("prefix"))
+            .add("Marker", encode.apply(request.parameter("marker")))
+            .add("NextMarker", page.next == null ? null : encode.apply(page.next));
+    send(call, xml, page, "Contents", true);
+  }
+
+  void listV2(Call call) throws IOException {
+    Request request = call.request();
+    UnaryOperator<String> encode = encoding(request);
+    if (!request.parameter("list-type").equals("2")) {
+      throw S3Error.INVALID_ARGUMENT.because("list-type must be 2");
+    }
+    String token = request.parameter("continuation-token");
+    String startAfter = request.parameter("start-after");
+    Page page = fetch(call, token.isEmpty() ? startAfter : fromToken(token));
+    XmlWriter xml =
+        head("ListBucketResult", request, page)
+            .add("Prefix", encode.apply(request.parameter("prefix")))
+            .add("KeyCount", page.items.size())
+            .add("ContinuationToken", request.query().get("continuation-token"))
+            .add("NextContinuationToken", page.next == null ? null : toToken(page.next))
+            .add("StartAfter", startAfter.isEmpty() ? null : encode.apply(startAfter));
+    send(call, xml, page, "Contents", request.parameter("fetch-owner").equalsIgnoreCase("true"));
+  }
+
+  void listVersions(Call call) throws IOException {
+    Request request = call.request();
+    UnaryOperator<String> encode = encoding(request);
+    Routes.requireNullVersion(request.parameter("version-id-marker"));
+    Page page = fetch(call, request.parameter("key-marker"));
+    XmlWriter xml =
+        head("ListVersionsResult", request, page)
+            .add("Prefix", encode.apply(request.parameter("prefix")))
+            .add("KeyMarker", encode.apply(request.parameter("key-marker")))
+            .add("VersionIdMarker", request.parameter("version-id-marker"));
+    if (page.next != null) {
+      xml.add("NextKeyMarker", encode.apply(page.next)).add("NextVersionIdMarker", "null");
+    }
+    send(call, xml, page, "Version", true);
+  }
+
+  private Page fetch(Call call, String after) throws IOException {
+    Request request = call.request();
+    int limit = Math.min(request.count("max-keys", MAX_KEYS), MAX_KEYS);
+    long bucket = storage.bucket(request.bucket());
+    if (limit == 0) {
+      return new Page(List.of(), 0, null);
+    }
+    call.takeDocumentSlot();
+    List<ObjectReply.Item> items =
+        storage
+            .objects()
+            .list(
+                bucket,
+                request.parameter("prefix"),
+                request.parameter("delimiter"),
+                after,
+                limit + 1);
+    return items.size() > limit
+        ? new Page(items.subList(0, limit), limit, items.get(limit - 1).key())
+        : new Page(items, limit, null);
+  }
+
+  private static XmlWriter head(String root, Request request, Page page) throws S3Exception {
+    return addOptions(new XmlWriter(root).add("Name", request.bucket()), request)
+        .add("MaxKeys", page.limit)
+        .add("IsTruncated", page.next != null);
+  }
+
+  static XmlWriter addOptions(XmlWriter xml, Request request) throws S3Exception {
+    String delimiter = request.parameter("delimiter");
+    return xml.add("Delimiter", delimiter.isEmpty() ? null : encoding(request).apply(delimiter))
+        .add("EncodingType", request.parameter("encoding-type").isEmpty() ? null : "url");
+  }
+
+  private static void send(Call call, XmlWriter xml, Page page, String element, boolean withOwner)
+      throws IOException {
+    UnaryOperator<String> encode = encoding(call.request());
+    for (ObjectReply.Item item : page.items) {
+      ObjectReply.Node node = item.node();
+      if (node != null) {
+        StoredObject object = new StoredObject(node);
+        xml.start(element).add("Key", encode.apply(item.key()));
+        if (element.equals("Version")) {
+          xml.add("VersionId", "null").add("IsLatest", true);
+        }
+        xml.addTime("LastModified", object.modified())
+            .add("ETag", object.digest().quoted())
+            .add("Size", object.size())
+            .add("StorageClass", "STANDARD");
+        (withOwner ? Call.addOwner(xml, "Owner") : xml).end();
+      }
+    }
+    page.items.stream()
+        .filter(item -> item.node() == null)
+        .forEach(item -> xml.start("CommonPrefixes").add("Prefix", encode.apply(item.key())).end());
+    call.response().send(xml);
+  }
+
+  /** How the client wants keys to be written. */
+  static UnaryOperator<String> encoding(Request request) throws S3Exception {
+    return switch (request.parameter("encoding-type")) {
+      case "" -> UnaryOperator.identity();
+      case "url" -> Uris::encodePath;
+      default -> throw S3Error.INVALID_ARGUMENT.because("encoding-type must be url");
+    };
+  }
+
+  static String toToken(String key) {
+    return Base64.getUrlEncoder().withoutPadding().encodeToString(key.getBytes(UTF_8));
+  }
+
+  static String fromToken(String token) throws S3Exception {
+    try {
+      return UTF_8
+          .newDecoder()
+          .decode(ByteBuffer.wrap(Base64.getUrlDecoder().decode(token)))
+          .toString();
+    } catch (IllegalArgumentException | CharacterCodingException e) {
+      throw S3Error.INVALID_ARGUMENT.because("The continuation token is not one from a listing", e);
+    }
+  }
+}

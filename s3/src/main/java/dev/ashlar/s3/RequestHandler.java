@@ -1,0 +1,108 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.auth.Signature;
+import dev.ashlar.s3.http.Exchange;
+import dev.ashlar.s3.http.HttpServer;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Authenticates and authorizes each request, runs its operation, and reports failures. */
+@NullMarked
+final class RequestHandler implements HttpServer.Handler {
+  private static final Logger LOG = LoggerFactory.getLogger(RequestHandler.class);
+
+  private final Storage storage;
+  private final Authenticator authenticator;
+  private final String domain;
+  private final OperationObserver observer;
+  private final Routes routes;
+  private final Cors cors;
+  private final Call.Memory memory = new Call.Memory(new Slots(8), new Slots(8));
+
+  RequestHandler(
+      Storage storage, Authenticator authenticator, String domain, OperationObserver observer) {
+    this.storage = storage;
+    this.authenticator = authenticator;
+    this.domain = domain;
+    this.observer = observer;
+    routes = new Routes(storage);
+    cors = new Cors(storage);
+  }
+
+  @Override
+  public void handle(Exchange exchange) throws IOException {
+    long startNs = System.nanoTime();
+    Response response = new Response(exchange, storage.clock().instant());
+    String operation = "Unknown";
+    String error = "";
+    try {
+      Request request = Request.parse(exchange.request(), domain);
+      if (request.method().equals("OPTIONS")) {
+        operation = "Preflight";
+        cors.preflight(request, response);
+        return;
+      }
+      cors.annotate(request, response);
+      if (FormUpload.matches(request)) {
+        operation = "PostObject";
+        FormUpload.run(storage, authenticator, request, response, memory);
+        return;
+      }
+      Signature signature = authenticator.authenticate(request);
+      Routes.Route route = routes.find(request);
+      operation = route.name();
+      try (Call call =
+          new Call(
+              request,
+              signature.key(),
+              Payload.of(request, signature, exchange),
+              response,
+              memory)) {
+        route.run(call);
+      }
+    } catch (IOException | RuntimeException e) {
+      S3Exception failure = translate(e);
+      error = failure.error().code();
+      log(operation, failure);
+      if (exchange.hasResponded()) {
+        throw failure; // the client sees a body that is too short
+      }
+      response.fail(failure);
+    } finally {
+      observer.completed(operation, System.nanoTime() - startNs, response.objectBytes(), error);
+    }
+  }
+
+  private static S3Exception translate(Exception failure) {
+    return switch (failure) {
+      case S3Exception e -> e;
+      case AshlarException e -> S3Exception.of(e);
+      case SocketTimeoutException e ->
+          S3Error.REQUEST_TIMEOUT.because("The client has sent nothing for too long", e);
+      case IOException e -> S3Error.INCOMPLETE_BODY.because("The transfer broke off", e);
+      default -> S3Error.INTERNAL_ERROR.because("The gateway has met a bug: see its log", failure);
+    };
+  }
+
+  private static void log(String operation, S3Exception failure) {
+    Throwable cause = failure.getCause();
+    if (cause instanceof RuntimeException && failure.error() == S3Error.INTERNAL_ERROR) {
+      LOG.error("{} failed", operation, cause);
+    } else if (cause != null && failure.error().status() >= 500) {
+      LOG.warn(
+          "{} failed: {}",
+          operation,
+          String.valueOf(cause.getMessage()).replaceAll("\\p{Cc}", "?"));
+    }
+  }
+}

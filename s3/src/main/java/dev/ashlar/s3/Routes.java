@@ -1,0 +1,249 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import io.netty.handler.codec.http.HttpHeaders;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the operation of a request, and refuses what the gateway does not implement. */
+@NullMarked
+final class Routes {
+  /** The parameters that select an operation, or one that is missing here. */
+  private static final Set<String> SUBRESOURCES =
+      Set.of(
+          "acl",
+          "attributes",
+          "cors",
+          "delete",
+          "legal-hold",
+          "list-type",
+          "location",
+          "restore",
+          "retention",
+          "select",
+          "tagging",
+          "torrent",
+          "uploadId",
+          "uploads",
+          "versioning",
+          "versions");
+
+  private static final List<String> UNSUPPORTED_HEADERS =
+      List.of(
+          "x-amz-server-side-encryption",
+          "x-amz-copy-source-server-side-encryption",
+          "x-amz-object-lock-",
+          "x-amz-grant-",
+          "x-amz-website-redirect-location",
+          "x-amz-write-offset-bytes",
+          "x-amz-rename-",
+          "x-amz-meta-snowball-");
+
+  /** Headers with values that ask for what the gateway does anyway. */
+  private static final Map<String, Set<String>> SUPPORTED_VALUES =
+      Map.of(
+          "x-amz-acl", Set.of("", "private", "bucket-owner-full-control"),
+          "x-amz-storage-class", Set.of("", "standard"),
+          "x-amz-bucket-object-lock-enabled", Set.of("false"),
+          "x-amz-object-ownership", Set.of("bucketownerenforced"));
+
+  /** Parameters of the SDKs. Browsers also add any to a URL, so reading an object allows all. */
+  private static final Set<String> IGNORED = Set.of("x-id", "versionId");
+
+  @FunctionalInterface
+  interface Operation {
+    void run(Call call) throws IOException;
+  }
+
+  /**
+   * @param parameters the known ones; null to allow any
+   */
+  record Route(String name, Operation operation, @Nullable Set<String> parameters) {
+    void run(Call call) throws IOException {
+      Request request = call.request();
+      if (!request.bucket().isEmpty() || !request.key().isEmpty()) {
+        call.requireAccess(
+            request.bucket(), !request.method().equals("GET") && !request.method().equals("HEAD"));
+      }
+      if (!request.key().isEmpty()) {
+        S3Names.requireKey(request.key());
+      }
+      for (String name : request.query().keySet()) {
+        if (parameters != null
+            && !parameters.contains(name)
+            && !SUBRESOURCES.contains(name)
+            && !IGNORED.contains(name)
+            && !Authenticator.isAmzName(name)) {
+          throw unsupported("The parameter '" + name + "'");
+        }
+      }
+      requireNullVersion(request.query().get("versionId"));
+      requireSupported(request.headers());
+      operation.run(call);
+    }
+  }
+
+  private final Map<String, Route> table = new HashMap<>();
+
+  Routes(Storage storage) {
+    Buckets buckets = new Buckets(storage);
+    add(
+        "GET /",
+        "ListBuckets",
+        buckets::list,
+        "max-buckets",
+        "continuation-token",
+        "prefix",
+        "bucket-region");
+    add("PUT /bucket", "CreateBucket", buckets::create);
+    add("HEAD /bucket", "HeadBucket", buckets::head);
+    add("DELETE /bucket", "DeleteBucket", buckets::delete);
+    add(
+        "GET /bucket?location",
+        "GetBucketLocation",
+        call -> buckets.sendEmpty(call, "LocationConstraint"));
+    add(
+        "GET /bucket?versioning",
+        "GetBucketVersioning",
+        call -> buckets.sendEmpty(call, "VersioningConfiguration"));
+
+    Listings listings = new Listings(storage);
+    add(
+        "GET /bucket",
+        "ListObjects",
+        listings::listV1,
+        "prefix",
+        "delimiter",
+        "max-keys",
+        "encoding-type",
+        "marker");
+    add(
+        "GET /bucket?list-type",
+        "ListObjectsV2",
+        listings::listV2,
+        "prefix",
+        "delimiter",
+        "max-keys",
+        "encoding-type",
+        "continuation-token",
+        "start-after",
+        "fetch-owner",
+        "metadata");
+    add(
+        "GET /bucket?versions",
+        "ListObjectVersions",
+        listings::listVersions,
+        "prefix",
+        "delimiter",
+        "max-keys",
+        "encoding-type",
+        "key-marker",
+        "version-id-marker");
+
+    Cors cors = new Cors(storage);
+    add("GET /bucket?cors", "GetBucketCors", cors::get);
+    add("PUT /bucket?cors", "PutBucketCors", cors::put);
+    add("DELETE /bucket?cors", "DeleteBucketCors", cors::delete);
+
+    Tags tags = new Tags(storage);
+    Acls acls = new Acls(storage);
+    Map.of("/bucket", "Bucket", "/bucket/key", "Object")
+        .forEach((path, noun) -> {
+          add("GET " + path + "?tagging", "Get" + noun + "Tagging", tags::get);
+          add("PUT " + path + "?tagging", "Put" + noun + "Tagging", tags::put);
+          add("DELETE " + path + "?tagging", "Delete" + noun + "Tagging", tags::delete);
+          add("GET " + path + "?acl", "Get" + noun + "Acl", acls::get);
+          add("PUT " + path + "?acl", "Put" + noun + "Acl", acls::put);
+        });
+
+    Downloads downloads = new Downloads(storage);
+    table.put("GET /bucket/key", new Route("GetObject", downloads::get, null));
+    table.put("HEAD /bucket/key", new Route("HeadObject", downloads::get, null));
+    add("GET /bucket/key?attributes", "GetObjectAttributes", downloads::attributes);
+    add("PUT /bucket/key", "PutObject", new Puts(storage)::put);
+    add("COPY /bucket/key", "CopyObject", new Copies(storage)::copyObject);
+    add("DELETE /bucket/key", "DeleteObject", new Deletes(storage)::deleteOne);
+    add("POST /bucket?delete", "DeleteObjects", new Deletes(storage)::deleteMany);
+
+    Multipart multipart = new Multipart(storage);
+    add("POST /bucket/key?uploads", "CreateMultipartUpload", multipart::create);
+    add("PUT /bucket/key?uploadId", "UploadPart", multipart::uploadPart, "partNumber");
+    add("COPY /bucket/key?uploadId", "UploadPartCopy", new Copies(storage)::copyPart, "partNumber");
+    add("POST /bucket/key?uploadId", "CompleteMultipartUpload", new Completion(storage)::complete);
+    add("DELETE /bucket/key?uploadId", "AbortMultipartUpload", multipart::abort);
+    add(
+        "GET /bucket/key?uploadId",
+        "ListParts",
+        multipart::listParts,
+        "max-parts",
+        "part-number-marker",
+        "encoding-type");
+    add(
+        "GET /bucket?uploads",
+        "ListMultipartUploads",
+        multipart::listUploads,
+        "prefix",
+        "delimiter",
+        "max-uploads",
+        "encoding-type",
+        "key-marker",
+        "upload-id-marker");
+  }
+
+  private void add(String pattern, String name, Operation operation, String... parameters) {
+    table.put(pattern, new Route(name, operation, Set.of(parameters)));
+  }
+
+  Route find(Request request) throws S3Exception {
+    boolean copies = request.method().equals("PUT") && request.headers().contains(Copies.SOURCE);
+    StringBuilder pattern =
+        new StringBuilder(copies ? "COPY" : request.method())
+            .append(
+                !request.key().isEmpty()
+                    ? " /bucket/key"
+                    : request.bucket().isEmpty() ? " /" : " /bucket");
+    request.query().keySet().stream()
+        .filter(SUBRESOURCES::contains)
+        .forEach(name -> pattern.append('?').append(name));
+    Route route = table.get(pattern.toString());
+    if (route == null) {
+      throw unsupported(pattern.toString());
+    }
+    return route;
+  }
+
+  static void requireSupported(HttpHeaders headers) throws S3Exception {
+    for (Map.Entry<String, String> header : headers) {
+      String name = header.getKey().toLowerCase(Locale.ROOT);
+      Set<String> values = SUPPORTED_VALUES.get(name);
+      if (values != null && !values.contains(header.getValue().toLowerCase(Locale.ROOT))) {
+        throw unsupported(name + ": " + header.getValue());
+      }
+      if (UNSUPPORTED_HEADERS.stream().anyMatch(name::startsWith)) {
+        throw unsupported(name);
+      }
+      if (name.endsWith("-expected-bucket-owner") && !header.getValue().equals(Call.OWNER)) {
+        throw S3Error.ACCESS_DENIED.because("All buckets belong to '" + Call.OWNER + "'");
+      }
+    }
+  }
+
+  static void requireNullVersion(@Nullable String version) throws S3Exception {
+    if (version != null && !version.isEmpty() && !version.equals("null")) {
+      throw unsupported("Versioning");
+    }
+  }
+
+  static S3Exception unsupported(String feature) {
+    return S3Error.NOT_IMPLEMENTED.because(feature + " is not implemented");
+  }
+}

@@ -1,0 +1,113 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.auth.KeyCache;
+import dev.ashlar.s3.http.HttpServer;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Serves the directories below a root as S3 buckets. It keeps no state of its own. */
+@NullMarked
+public final class S3Gateway implements AutoCloseable {
+  public static final String DEFAULT_ROOT = "/buckets";
+  public static final Duration DEFAULT_UPLOAD_EXPIRY = Duration.ofDays(7);
+
+  private static final Logger LOG = LoggerFactory.getLogger(S3Gateway.class);
+  private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);
+
+  private final HttpServer server;
+  private final ScheduledExecutorService sweeper;
+
+  /**
+   * @param domain below which host names are those of buckets; empty for none
+   * @param tls null for plain HTTP
+   * @param uploadExpiry how long a multipart upload stays without a new part
+   */
+  public record Settings(
+      InetSocketAddress address,
+      String root,
+      String domain,
+      @Nullable SslContext tls,
+      Duration uploadExpiry,
+      HttpServer.Limits limits) {}
+
+  /** Starts to listen. The caller closes the client afterwards. */
+  public S3Gateway(
+      AshlarFileSystem fs, Settings settings, InstantSource clock, OperationObserver observer)
+      throws IOException {
+    Storage storage = new Storage(fs, settings.root, clock);
+    Authenticator authenticator =
+        new Authenticator(new KeyCache(fs.accessKeys()::verify, System::nanoTime), clock);
+    server =
+        new HttpServer(
+            settings.address,
+            settings.tls,
+            settings.limits,
+            new RequestHandler(storage, authenticator, settings.domain, observer));
+    sweeper =
+        Executors.newSingleThreadScheduledExecutor(
+            Thread.ofVirtual().name("s3-upload-expiry").factory());
+    var _ =
+        sweeper.scheduleWithFixedDelay(
+            () -> expire(new Uploads(storage), clock.instant().minus(settings.uploadExpiry)),
+            0,
+            Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
+            TimeUnit.MILLISECONDS);
+  }
+
+  private static void expire(Uploads uploads, Instant before) {
+    try {
+      uploads.discardIdle("", before);
+    } catch (IOException | RuntimeException e) {
+      LOG.warn("Cannot remove abandoned uploads, will retry: {}", e.toString());
+    }
+  }
+
+  /** Fails unless the cluster and the client's credentials can serve a gateway. */
+  public static void requireSupport(AshlarFileSystem fs, String root) throws AshlarException {
+    fs.accessKeys().requireSupport();
+    try {
+      var _ = fs.accessKeys().verify("", "", "", "");
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+    try {
+      if (!fs.resolve(root).attr().isDirectory()) {
+        throw new AshlarException(
+            ErrorCode.NOT_DIRECTORY,
+            root + " is not a directory: choose another root for the buckets");
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) { // the first bucket creates it
+        throw e;
+      }
+    }
+  }
+
+  public int port() {
+    return server.port();
+  }
+
+  @Override
+  public void close() {
+    sweeper.shutdownNow();
+    server.close();
+  }
+}

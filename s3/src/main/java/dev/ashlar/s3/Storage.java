@@ -1,0 +1,101 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ObjectStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.Collections;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** The cluster, as the operations of a gateway see it. */
+@NullMarked
+record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
+  private static final int PARALLEL_COMMANDS = 16;
+
+  @FunctionalInterface
+  interface Task<T> {
+    void run(T item) throws IOException;
+  }
+
+  ObjectStore objects() {
+    return fs.objects(root);
+  }
+
+  /** Fails unless the bucket exists. */
+  ObjectReply.Found find(String bucket, String key, List<String> xattrs) throws IOException {
+    return requireBucket(objects().find(bucket, key, xattrs));
+  }
+
+  long bucket(String name) throws IOException {
+    return find(name, "", List.of()).bucket();
+  }
+
+  static ObjectReply.Found requireBucket(ObjectReply.Found found) throws S3Exception {
+    if (found.bucket() == 0) {
+      throw S3Error.NO_SUCH_BUCKET.because("The bucket does not exist");
+    }
+    return found;
+  }
+
+  long nowNs() {
+    return TimeUnit.MILLISECONDS.toNanos(clock.millis());
+  }
+
+  /** Sets an extended attribute, or removes it if the value is null. */
+  void setXattr(long inode, String name, byte @Nullable [] value) throws AshlarException {
+    try {
+      if (value == null) {
+        fs.removexattr(inode, name);
+      } else {
+        fs.setxattr(inode, name, value, false, false);
+      }
+    } catch (AshlarException e) {
+      // A deletion that came between counts as the later change.
+      if (e.code() != ErrorCode.NO_ATTRIBUTE && e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+  }
+
+  /** Runs several tasks at a time, so that their commands share the syncs of the log. */
+  static <T> void inParallel(List<T> items, Task<T> task) throws IOException {
+    Queue<T> left = new ConcurrentLinkedQueue<>(items);
+    Callable<Boolean> worker =
+        () -> {
+          for (T item = left.poll(); item != null; item = left.poll()) {
+            task.run(item);
+          }
+          return true;
+        };
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Future<Boolean> done :
+          threads.invokeAll(
+              Collections.nCopies(Math.min(items.size(), PARALLEL_COMMANDS), worker))) {
+        done.get();
+      }
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof IOException cause) {
+        throw cause;
+      }
+      throw new IllegalStateException(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** An object or a part as the masters have shown it. */
+@NullMarked
+record StoredObject(ObjectReply.Node node, Digest digest) {
+  static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
+  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS);
+  static final List<String> WITH_PARTS =
+      List.of(
+          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS);
+
+  StoredObject(ObjectReply.Node node) {
+    this(node, Digest.of(node));
+  }
+
+  static @Nullable StoredObject of(ObjectReply.Found found) {
+    ObjectReply.Node node = found.object();
+    return node == null ? null : new StoredObject(node);
+  }
+
+  static StoredObject require(ObjectReply.Found found) throws S3Exception {
+    StoredObject object = of(Storage.requireBucket(found));
+    if (object == null) {
+      throw missing();
+    }
+    return object;
+  }
+
+  static S3Exception missing() {
+    return S3Error.NO_SUCH_KEY.because("The key does not exist");
+  }
+
+  Attr attr() {
+    return node.attr();
+  }
+
+  long size() {
+    return attr().isDirectory() ? 0 : attr().size();
+  }
+
+  /** In whole seconds. The time of a directory itself changes with its entries. */
+  Instant modified() {
+    String stored =
+        attr().isDirectory() ? Xattrs.read(node, Xattrs.DIGEST).getOrDefault("modified", "") : "";
+    long timeNs = stored.matches("[0-8]?\\d{1,18}") ? Long.parseLong(stored) : attr().modifiedNs();
+    return Instant.EPOCH.plusNanos(timeNs).truncatedTo(ChronoUnit.SECONDS);
+  }
+}

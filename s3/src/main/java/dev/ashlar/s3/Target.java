@@ -1,0 +1,148 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.FileRange;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * A key that is about to get a new object.
+ *
+ * <p>The preconditions are checked against the present object. The commit then requires that very
+ * version, or that there is still none, so the masters decide between racing requests.
+ */
+@NullMarked
+final class Target {
+  @FunctionalInterface
+  private interface Commit {
+    Attr run(CommitOptions options) throws AshlarException;
+  }
+
+  private final Storage storage;
+  private final Request request;
+  private final Preconditions preconditions;
+  private final ObjectReply.Found found;
+  private final long modifiedNs;
+
+  Target(Storage storage, Request request) throws IOException {
+    this.storage = storage;
+    this.request = request;
+    preconditions = new Preconditions(request);
+    modifiedNs = storage.nowNs();
+    found = check();
+  }
+
+  private ObjectReply.Found check() throws IOException {
+    ObjectReply.Found now =
+        findFree(
+            storage,
+            request,
+            preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
+    preconditions.requireForChange(StoredObject.of(now));
+    return now;
+  }
+
+  /** Fails if the tree has no place for the key. */
+  static ObjectReply.Found findFree(Storage storage, Request request, List<String> xattrs)
+      throws IOException {
+    ObjectReply.Found found = storage.find(request.bucket(), request.key(), xattrs);
+    if (found.blocked()) {
+      throw S3Error.KEY_CONFLICT.because(
+          "Objects are files, so a key such as 'a' cannot exist beside 'a/b' or the directory 'a/': delete one, or choose another key");
+    }
+    return found;
+  }
+
+  Instant modified() {
+    return Instant.EPOCH.plusNanos(modifiedNs);
+  }
+
+  private boolean isDirectory() {
+    return request.key().endsWith("/");
+  }
+
+  private StageOptions stageOptions() {
+    return StageOptions.DEFAULT
+        .withModified(modifiedNs)
+        .withReplace(!preconditions.restrictsChange() || found.object() != null);
+  }
+
+  /** Stores the payload of a call. */
+  Digest put(Call call, Metadata metadata) throws IOException {
+    Payload payload = call.payload();
+    if (isDirectory()) {
+      for (ByteBuffer data = payload.next(); data != null; data = payload.next()) {
+        requireEmpty(data.remaining());
+      }
+      Digest digest = Digest.of(payload.result());
+      compose(List.of(), digest, metadata.toOptions());
+      return digest;
+    }
+    try (FileWriter writer =
+        storage
+            .fs()
+            .stageBelow(
+                found.bucket(), request.key(), stageOptions().withExpectedSize(payload.length()))) {
+      Digest digest = Puts.receive(call, writer);
+      commit(digest.addTo(metadata.toOptions(), writer.size(), modifiedNs), writer::commit);
+      return digest;
+    }
+  }
+
+  /** Stores an object that shares the data of other files. */
+  void compose(List<FileRange> ranges, Digest digest, CommitOptions options) throws IOException {
+    long size = ranges.stream().mapToLong(FileRange::length).sum();
+    CommitOptions withDigest = digest.addTo(options, size, modifiedNs);
+    if (isDirectory()) {
+      requireEmpty(size);
+      commit(
+          withDigest,
+          all ->
+              storage
+                  .objects()
+                  .putDirectory(
+                      found.bucket(), S3Names.path(request.key()), stageOptions().replace(), all));
+    } else {
+      commit(
+          withDigest,
+          all -> storage.fs().compose(ranges, found.bucket(), request.key(), stageOptions(), all));
+    }
+  }
+
+  private static void requireEmpty(long bytes) throws S3Exception {
+    if (bytes > 0) {
+      throw S3Error.INVALID_KEY.because(
+          "A key that ends with a slash is a directory, and cannot have data");
+    }
+  }
+
+  private void commit(CommitOptions options, Commit commit) throws IOException {
+    ObjectReply.Node old = found.object();
+    try {
+      var _ =
+          commit.run(
+              preconditions.restrictsChange() && old != null
+                  ? options.ifUnchanged(old.attr())
+                  : options);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      var _ = check();
+      throw Preconditions.conflict(e);
+    }
+  }
+}

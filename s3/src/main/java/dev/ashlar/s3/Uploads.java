@@ -1,0 +1,241 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.Algorithm;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The multipart uploads in progress, which are objects of a hidden bucket.
+ *
+ * <p>An upload is the directory object {@code INODE/ID/}, named after the inode of its bucket, and
+ * a part is a file in it such as {@code p00001}. Deleting the directory object ends the upload in
+ * one step. Its parts are deleted afterwards, by any gateway if this one fails.
+ */
+@NullMarked
+record Uploads(Storage storage) {
+  static final String BUCKET = ".s3-uploads";
+
+  private static final Logger LOG = LoggerFactory.getLogger(Uploads.class);
+  private static final SecureRandom RANDOM = new SecureRandom();
+
+  /** The time of the start, and a random number. */
+  private static final Pattern ID = Pattern.compile("[0-7][0-9a-f]{31}");
+
+  /** As a delimiter, it lists each upload as an object and all its parts as one prefix. */
+  private static final String PARTS = "/p";
+
+  /**
+   * @param area the inode of the hidden bucket
+   * @param prefix the upload's key in it
+   * @param policy that of the object, which the parts get too
+   */
+  record Upload(
+      long area,
+      String prefix,
+      String id,
+      ObjectReply.Node node,
+      String policy,
+      @Nullable Algorithm algorithm,
+      boolean composite) {
+    long directory() {
+      return node.attr().inode();
+    }
+
+    StageOptions partOptions(long modifiedNs) {
+      return StageOptions.DEFAULT.withPolicy(policy).withModified(modifiedNs);
+    }
+  }
+
+  /** An upload in a listing. */
+  record Summary(String key, String id) {
+    Instant started() {
+      return Instant.ofEpochMilli(HexFormat.fromHexDigitsToLong(id, 0, 16));
+    }
+  }
+
+  String create(
+      long bucket, String key, Metadata metadata, @Nullable Algorithm algorithm, boolean composite)
+      throws AshlarException {
+    long area = area();
+    if (area == 0) {
+      area = storage.fs().mkdirs(S3Names.path(storage.root()) + "/" + BUCKET, 0700).inode();
+    }
+    String id =
+        HexFormat.of().toHexDigits(storage.clock().millis())
+            + HexFormat.of().toHexDigits(RANDOM.nextLong());
+    Map<String, String> fields =
+        new TreeMap<>(
+            Map.of(
+                "key",
+                key,
+                "algorithm",
+                algorithm == null ? "" : algorithm.name(),
+                "composite",
+                Boolean.toString(composite)));
+    storage
+        .objects()
+        .putDirectory(
+            area,
+            bucket + "/" + id,
+            false,
+            Xattrs.with(metadata.toOptions(), Xattrs.DIGEST, fields));
+    return id;
+  }
+
+  /** 0 before the first upload. */
+  private long area() throws AshlarException {
+    return storage.objects().find(BUCKET, "", List.of()).bucket();
+  }
+
+  /** The upload that a request names. */
+  Upload require(Request request) throws IOException {
+    ObjectReply.Found target = storage.find(request.bucket(), request.key(), List.of());
+    String id = request.parameter("uploadId");
+    if (ID.matcher(id).matches()) {
+      String prefix = target.bucket() + "/" + id + "/";
+      ObjectReply.Found found = storage.objects().find(BUCKET, prefix, StoredObject.WITHOUT_PARTS);
+      ObjectReply.Node node = found.object();
+      Map<String, String> fields = node == null ? Map.of() : Xattrs.read(node, Xattrs.DIGEST);
+      if (node != null && request.key().equals(fields.get("key"))) {
+        String algorithm = fields.getOrDefault("algorithm", "");
+        return new Upload(
+            found.bucket(),
+            prefix,
+            id,
+            node,
+            target.policy(),
+            algorithm.isEmpty() ? null : Algorithm.parse(algorithm),
+            "true".equals(fields.get("composite")));
+      }
+    }
+    throw missing();
+  }
+
+  private static S3Exception missing() {
+    return S3Error.NO_SUCH_UPLOAD.because(
+        "The upload does not exist: it was completed or aborted, or has expired");
+  }
+
+  /** For the failure of writing a part. */
+  static IOException explain(AshlarException e) {
+    return e.code() == ErrorCode.NOT_FOUND ? missing() : e;
+  }
+
+  static String partName(int number) {
+    return "p" + Integer.toString(100_000 + number).substring(1);
+  }
+
+  /** The first parts after a number, by their numbers. */
+  NavigableMap<Integer, StoredObject> parts(Upload upload, int after, int limit)
+      throws AshlarException {
+    NavigableMap<Integer, StoredObject> parts = new TreeMap<>();
+    for (ObjectReply.Item item :
+        storage
+            .objects()
+            .list(upload.area, upload.prefix + "p", "", upload.prefix + partName(after), limit)) {
+      ObjectReply.Node node = item.node();
+      String number = item.key().substring(upload.prefix.length() + 1);
+      if (node != null && number.matches("\\d{5}")) {
+        parts.put(Integer.parseInt(number), new StoredObject(node));
+      }
+    }
+    return parts;
+  }
+
+  /** Visits the uploads of a bucket, in the order of their start. */
+  void forEach(long bucket, Consumer<Summary> visitor) throws IOException {
+    String prefix = bucket + "/";
+    scan(
+        area(),
+        prefix,
+        item -> {
+          ObjectReply.Node node = item.node();
+          String id = S3Names.path(item.key().substring(prefix.length()));
+          if (node != null && ID.matcher(id).matches()) {
+            visitor.accept(
+                new Summary(Xattrs.read(node, Xattrs.DIGEST).getOrDefault("key", ""), id));
+          }
+        });
+  }
+
+  /** Ends an upload, and frees its parts. */
+  void discard(Upload upload) throws IOException {
+    discard(upload.area, upload.prefix);
+  }
+
+  private void discard(long area, String prefix) throws IOException {
+    var _ = storage.objects().remove(area, prefix, null);
+    List<ObjectReply.Item> page;
+    do {
+      page = storage.objects().list(area, prefix, "", "", Listings.MAX_KEYS);
+      Storage.inParallel(page, item -> storage.objects().remove(area, item.key(), null));
+    } while (page.size() == Listings.MAX_KEYS);
+  }
+
+  /** For a bucket that is gone. What a failure leaves will expire. */
+  void discardAll(long bucket) {
+    try {
+      discardIdle(bucket + "/", Instant.MAX);
+    } catch (IOException e) {
+      LOG.warn(
+          "Cannot remove the uploads of a deleted bucket before they expire: {}", e.getMessage());
+    }
+  }
+
+  /**
+   * Discards the uploads that have got no part since a time, and the parts of those that have
+   * ended.
+   */
+  void discardIdle(String prefix, Instant since) throws IOException {
+    long area = area();
+    String[] lastUpload = {""};
+    scan(
+        area,
+        prefix,
+        item -> {
+          ObjectReply.Node node = item.node();
+          if (node == null) {
+            String upload = item.key().substring(0, item.key().length() - 1);
+            if (!upload.equals(lastUpload[0])) {
+              discard(area, upload);
+            }
+          } else {
+            lastUpload[0] = item.key();
+            if (Instant.EPOCH.plusNanos(node.attr().modifiedNs()).isBefore(since)) {
+              discard(area, item.key());
+            }
+          }
+        });
+  }
+
+  private void scan(long area, String prefix, Storage.Task<ObjectReply.Item> visitor)
+      throws IOException {
+    for (String after = ""; area != 0 && after != null; ) {
+      List<ObjectReply.Item> page =
+          storage.objects().list(area, prefix, PARTS, after, Listings.MAX_KEYS);
+      for (ObjectReply.Item item : page) {
+        visitor.run(item);
+      }
+      after = page.size() < Listings.MAX_KEYS ? null : page.getLast().key();
+    }
+  }
+}

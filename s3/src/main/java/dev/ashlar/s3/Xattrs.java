@@ -1,0 +1,48 @@
+package dev.ashlar.s3;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.Uris;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** The extended attributes of objects. Most hold pairs in the form of a URL's query. */
+@NullMarked
+final class Xattrs {
+  static final String DIGEST = ObjectCommand.DIGEST;
+  static final String METADATA = ObjectCommand.XATTR_PREFIX + "metadata";
+  static final String TAGS = ObjectCommand.XATTR_PREFIX + "tags";
+  static final String PART_SIZES = ObjectCommand.XATTR_PREFIX + "part-sizes";
+  static final String PART_CHECKSUMS = ObjectCommand.XATTR_PREFIX + "part-checksums";
+  static final String CORS = ObjectCommand.XATTR_PREFIX + "cors";
+  static final int MAX_BYTES = 64 << 10;
+
+  private Xattrs() {}
+
+  /** Users can write these attributes, so one that cannot be parsed counts as missing. */
+  static SortedMap<String, String> read(ObjectReply.Node node, String name) {
+    byte[] value = node.xattr(name);
+    try {
+      return Uris.parseQuery(value == null ? "" : new String(value, ISO_8859_1));
+    } catch (S3Exception e) {
+      return new TreeMap<>();
+    }
+  }
+
+  /** Returns null for no pairs. */
+  static byte @Nullable [] encode(Map<String, String> pairs) {
+    return pairs.isEmpty() ? null : Uris.formatQuery(pairs).getBytes(ISO_8859_1);
+  }
+
+  static CommitOptions with(CommitOptions options, String name, Map<String, String> pairs) {
+    byte[] value = encode(pairs);
+    return value == null ? options : options.withXattr(name, value);
+  }
+}

@@ -1,0 +1,151 @@
+package dev.ashlar.s3.http;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.util.ReferenceCountUtil;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.nio.channels.ClosedChannelException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Passes the messages of a channel to one thread, and stops reading while that is behind. */
+@NullMarked
+final class Connection extends ChannelInboundHandlerAdapter {
+  static final int DEFAULT_READ_AHEAD = 64 << 10;
+
+  private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
+  private static final int MAX_PIPELINED = 32;
+
+  /** What a message counts for at least, since it keeps a whole buffer. */
+  private static final int MIN_WEIGHT = 2 << 10;
+
+  private final Channel channel;
+  private final Duration idle;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition changed = lock.newCondition();
+  private final Deque<HttpObject> inbox = new ArrayDeque<>();
+  private int queuedBytes;
+  private int queuedRequests;
+  private boolean closed;
+  private volatile boolean stopping;
+  private volatile int readAhead = DEFAULT_READ_AHEAD;
+
+  Connection(Channel channel, Duration idle) {
+    this.channel = channel;
+    this.idle = idle;
+  }
+
+  void serve(HttpServer.Handler handler) {
+    try {
+      for (HttpObject message = take(idle, true);
+          message instanceof HttpRequest request;
+          message = take(idle, true)) {
+        try (Exchange exchange = new Exchange(this, channel, request, idle)) {
+          handler.handle(exchange);
+          if (!exchange.finish()) {
+            return;
+          }
+        }
+      }
+    } catch (IOException e) {
+      LOG.debug("The connection from {} ends: {}", channel.remoteAddress(), e.getMessage());
+    } finally {
+      channel.close();
+      update(() -> {
+        closed = true;
+        inbox.forEach(ReferenceCountUtil::release);
+        inbox.clear();
+      });
+    }
+  }
+
+  /** Ends the connection after the present request. */
+  void stop() {
+    update(() -> stopping = true);
+  }
+
+  boolean isStopping() {
+    return stopping;
+  }
+
+  void readAhead(int bytes) {
+    readAhead = bytes;
+  }
+
+  /** The next message, which the caller releases. */
+  HttpObject take(Duration timeout, boolean betweenRequests) throws IOException {
+    lock.lock();
+    try {
+      for (long leftNs = timeout.toNanos(); inbox.isEmpty(); leftNs = changed.awaitNanos(leftNs)) {
+        if (closed || (stopping && betweenRequests)) {
+          throw new ClosedChannelException();
+        }
+        if (leftNs <= 0) {
+          throw new SocketTimeoutException("The client has sent nothing for too long");
+        }
+      }
+      HttpObject message = inbox.remove();
+      count(message, -1);
+      return message;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void count(HttpObject message, int sign) {
+    int bytes = message instanceof HttpContent part ? part.content().readableBytes() : 0;
+    queuedBytes += sign * Math.max(MIN_WEIGHT, bytes);
+    queuedRequests += message instanceof HttpRequest ? sign : 0;
+    if (queuedBytes >= readAhead || queuedBytes <= readAhead / 2) {
+      channel.config().setAutoRead(queuedBytes < readAhead);
+    }
+  }
+
+  private void update(Runnable change) {
+    lock.lock();
+    try {
+      change.run();
+      changed.signal();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object message) {
+    update(() -> {
+      if (!closed && queuedRequests <= MAX_PIPELINED && message instanceof HttpObject http) {
+        inbox.add(http);
+        count(http, 1);
+      } else {
+        ReferenceCountUtil.release(message);
+        closed = true;
+      }
+    });
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext context) {
+    update(() -> closed = true);
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+    LOG.debug("The connection from {} failed: {}", channel.remoteAddress(), cause.toString());
+    context.close();
+  }
+}

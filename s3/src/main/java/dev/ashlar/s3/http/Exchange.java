@@ -1,0 +1,183 @@
+package dev.ashlar.s3.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.DefaultHttpContent;
+import io.netty.handler.codec.http.DefaultHttpResponse;
+import io.netty.handler.codec.http.EmptyHttpHeaders;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpHeaders;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** One request and its response. For the thread of its connection. */
+@NullMarked
+public final class Exchange implements Body, AutoCloseable {
+  /** How long an unwanted body is discarded, because many clients read nothing while they send. */
+  private static final Duration LINGER = Duration.ofSeconds(10);
+
+  private final Connection connection;
+  private final Channel channel;
+  private final HttpRequest request;
+  private final Duration idle;
+  private @Nullable HttpContent content;
+  private boolean continueDue;
+  private boolean received;
+  private boolean responded;
+  private boolean keepAlive;
+
+  Exchange(Connection connection, Channel channel, HttpRequest request, Duration idle) {
+    this.connection = connection;
+    this.channel = channel;
+    this.request = request;
+    this.idle = idle;
+    continueDue = HttpUtil.is100ContinueExpected(request);
+    keepAlive =
+        request.decoderResult().isSuccess()
+            && request.protocolVersion().equals(HttpVersion.HTTP_1_1)
+            && HttpUtil.isKeepAlive(request);
+  }
+
+  /** The head of the request, which may be malformed; see its decoder result. */
+  public HttpRequest request() {
+    return request;
+  }
+
+  /** Lets this many bytes of the body arrive before they are read. */
+  public void readAhead(int bytes) {
+    connection.readAhead(bytes);
+  }
+
+  /** The first call tells a waiting client to send the body. */
+  @Override
+  public @Nullable ByteBuffer next() throws IOException {
+    if (continueDue) {
+      continueDue = false;
+      channel.writeAndFlush(
+          new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+    }
+    return receive(idle);
+  }
+
+  private @Nullable ByteBuffer receive(Duration timeout) throws IOException {
+    releaseContent();
+    if (received) {
+      return null;
+    }
+    if (!(connection.take(timeout, false) instanceof HttpContent part)) {
+      throw new ProtocolException("A request has no end");
+    }
+    content = part;
+    if (part.decoderResult().isFailure()) {
+      throw new ProtocolException("The body is malformed or incomplete");
+    }
+    received = part instanceof LastHttpContent;
+    return part.content().nioBuffer();
+  }
+
+  public boolean hasResponded() {
+    return responded;
+  }
+
+  /** Sends a whole response. That to HEAD has the headers as they are given. */
+  public void respond(HttpResponseStatus status, HttpHeaders headers, byte[] body)
+      throws IOException {
+    boolean head = request.method().equals(HttpMethod.HEAD);
+    if (!head && status.code() != 204 && status.code() != 304) {
+      headers.setInt(HttpHeaderNames.CONTENT_LENGTH, body.length);
+    }
+    prepare(headers);
+    ByteBuf bytes = head ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(body);
+    await(
+        List.of(
+            channel.writeAndFlush(
+                new DefaultFullHttpResponse(
+                    HttpVersion.HTTP_1_1, status, bytes, headers, EmptyHttpHeaders.INSTANCE))));
+  }
+
+  /** Starts a response whose headers have its length. {@link #write} sends the body. */
+  public void begin(HttpResponseStatus status, HttpHeaders headers) {
+    prepare(headers);
+    channel.write(new DefaultHttpResponse(HttpVersion.HTTP_1_1, status, headers));
+  }
+
+  /** Returns when the buffers are no longer needed. */
+  public void write(List<ByteBuffer> buffers, boolean last) throws IOException {
+    List<ChannelFuture> writes = new ArrayList<>();
+    for (ByteBuffer buffer : buffers) {
+      writes.add(channel.write(new DefaultHttpContent(Unpooled.wrappedBuffer(buffer))));
+    }
+    if (last) {
+      writes.add(channel.write(LastHttpContent.EMPTY_LAST_CONTENT));
+    }
+    channel.flush();
+    await(writes);
+  }
+
+  private void prepare(HttpHeaders headers) {
+    responded = true;
+    keepAlive =
+        keepAlive
+            && !connection.isStopping()
+            && (received
+                || (!continueDue
+                    && !HttpUtil.isTransferEncodingChunked(request)
+                    && HttpUtil.getContentLength(request, 0L) == 0));
+    if (!keepAlive) {
+      headers.set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+    }
+  }
+
+  private void await(List<ChannelFuture> writes) throws IOException {
+    ChannelFuture last = writes.getLast();
+    for (long done = 0; !last.awaitUninterruptibly(idle.toMillis()); ) {
+      long before = done;
+      done = writes.stream().filter(ChannelFuture::isDone).count();
+      if (done == before) {
+        channel.close(); // fails the writes
+      }
+    }
+    if (!last.isSuccess()) {
+      throw new IOException("The client does not receive the response", last.cause());
+    }
+  }
+
+  /** Discards the rest of the request. Returns whether the connection can take another. */
+  boolean finish() throws IOException {
+    long deadlineNs = System.nanoTime() + LINGER.toNanos();
+    while (!received && request.decoderResult().isSuccess() && deadlineNs - System.nanoTime() > 0) {
+      var _ = receive(Duration.ofNanos(deadlineNs - System.nanoTime()));
+    }
+    return keepAlive && received;
+  }
+
+  private void releaseContent() {
+    if (content != null) {
+      content.release();
+      content = null;
+    }
+  }
+
+  @Override
+  public void close() {
+    releaseContent();
+    connection.readAhead(Connection.DEFAULT_READ_AHEAD);
+  }
+}

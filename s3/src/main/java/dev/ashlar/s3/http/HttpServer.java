@@ -1,0 +1,150 @@
+package dev.ashlar.s3.http;
+
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.PooledByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.epoll.Epoll;
+import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.channel.epoll.EpollServerSocketChannel;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.handler.ssl.SslContext;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Accepts connections, and serves each on a virtual thread. */
+@NullMarked
+public final class HttpServer implements AutoCloseable {
+  private static final int MAX_LINE_BYTES = 16 << 10;
+  private static final int MAX_HEADER_BYTES = 16 << 10;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
+
+  /**
+   * @param connections further ones are closed at once
+   * @param idle for the head of a request, and for any progress of a body
+   */
+  public record Limits(int connections, Duration idle) {
+    public static final Limits DEFAULT = new Limits(512, Duration.ofSeconds(60));
+  }
+
+  /** Answers a request. An exception closes the connection. */
+  @FunctionalInterface
+  public interface Handler {
+    void handle(Exchange exchange) throws IOException;
+  }
+
+  private final EventLoopGroup loops;
+  private final Limits limits;
+  private final @Nullable SslContext tls;
+  private final Handler handler;
+  private final Map<Connection, Thread> connections = new ConcurrentHashMap<>();
+  private final Semaphore places;
+  private final Channel listener;
+
+  public HttpServer(
+      InetSocketAddress address, @Nullable SslContext tls, Limits limits, Handler handler)
+      throws IOException {
+    this.limits = limits;
+    this.tls = tls;
+    this.handler = handler;
+    places = new Semaphore(limits.connections);
+    boolean epoll = Epoll.isAvailable();
+    loops =
+        new MultiThreadIoEventLoopGroup(
+            Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8),
+            new DefaultThreadFactory("s3-http", true),
+            epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+    ChannelFuture bound =
+        new ServerBootstrap()
+            .group(loops)
+            .channel(epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
+            .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
+            .childHandler(
+                new ChannelInitializer<>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    accept(channel);
+                  }
+                })
+            .bind(address)
+            .awaitUninterruptibly();
+    listener = bound.channel();
+    if (!bound.isSuccess()) {
+      stopLoops();
+      throw new IOException(bound.cause().getMessage(), bound.cause());
+    }
+  }
+
+  public int port() {
+    return ((InetSocketAddress) listener.localAddress()).getPort();
+  }
+
+  private void accept(Channel channel) {
+    if (!places.tryAcquire()) {
+      channel.close();
+      return;
+    }
+    if (tls != null) {
+      channel.pipeline().addLast(tls.newHandler(channel.alloc()));
+    }
+    HttpDecoderConfig sizes =
+        new HttpDecoderConfig()
+            .setMaxInitialLineLength(MAX_LINE_BYTES)
+            .setMaxHeaderSize(MAX_HEADER_BYTES)
+            .setMaxChunkSize(Integer.MAX_VALUE);
+    Connection connection = new Connection(channel, limits.idle);
+    channel
+        .pipeline()
+        .addLast(new HttpRequestDecoder(sizes), new HttpResponseEncoder(), connection);
+    Thread thread =
+        Thread.ofVirtual()
+            .name("s3-connection")
+            .unstarted(() -> {
+              try {
+                connection.serve(handler);
+              } finally {
+                connections.remove(connection);
+                places.release();
+              }
+            });
+    connections.put(connection, thread);
+    thread.start();
+  }
+
+  /** Gives the requests in progress a few seconds to finish. */
+  @Override
+  public void close() {
+    listener.close().awaitUninterruptibly(STOP_TIMEOUT.toMillis());
+    connections.keySet().forEach(Connection::stop);
+    long deadlineNs = System.nanoTime() + STOP_TIMEOUT.toNanos();
+    try {
+      for (Thread thread : connections.values()) {
+        var _ = thread.join(Duration.ofNanos(deadlineNs - System.nanoTime()));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      stopLoops();
+    }
+  }
+
+  private void stopLoops() {
+    loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(STOP_TIMEOUT.toMillis());
+  }
+}

@@ -1,0 +1,65 @@
+package dev.ashlar.s3.wire;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import org.jspecify.annotations.NullMarked;
+
+/** CRC-64/NVME, eight bytes at a time. */
+@NullMarked
+final class Crc64Nvme implements java.util.zip.Checksum {
+  /** In reflected form. */
+  static final long POLYNOMIAL = 0x9A6C9329AC4BC9B5L;
+
+  /** Eight tables of 256 entries. Table n is for a byte that n others follow. */
+  private static final long[] TABLES = new long[8 * 256];
+
+  static {
+    for (int i = 0; i < TABLES.length; i++) {
+      long entry = i < 256 ? i : TABLES[i - 256];
+      for (int bit = 0; bit < 8; bit++) {
+        entry = (entry >>> 1) ^ (-(entry & 1) & POLYNOMIAL);
+      }
+      TABLES[i] = entry;
+    }
+  }
+
+  private long state = -1;
+
+  @Override
+  public void update(int b) {
+    state = TABLES[(int) (state ^ b) & 0xff] ^ (state >>> 8);
+  }
+
+  @Override
+  public void update(byte[] bytes, int offset, int length) {
+    update(ByteBuffer.wrap(bytes, offset, length));
+  }
+
+  @Override
+  public void update(ByteBuffer bytes) {
+    ByteBuffer words = bytes.slice().order(ByteOrder.LITTLE_ENDIAN);
+    long crc = state;
+    while (words.remaining() >= 8) {
+      long word = crc ^ words.getLong();
+      crc = 0;
+      for (int i = 0; i < 8; i++) {
+        crc ^= TABLES[((7 - i) << 8) | ((int) (word >>> (8 * i)) & 0xff)];
+      }
+    }
+    state = crc;
+    while (words.hasRemaining()) {
+      update(words.get());
+    }
+    bytes.position(bytes.limit());
+  }
+
+  @Override
+  public long getValue() {
+    return ~state;
+  }
+
+  @Override
+  public void reset() {
+    state = -1;
+  }
+}
