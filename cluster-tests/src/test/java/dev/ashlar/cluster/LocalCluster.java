@@ -276,7 +276,7 @@ final class LocalCluster implements AutoCloseable {
   }
 
   private static boolean allFree(int base) {
-    for (int p = base; p < base + PORTS; p++) {
+    for (int p = base - 1; p < base + PORTS; p++) { // the S3 gateway comes first
       try (ServerSocket s = new ServerSocket()) {
         s.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), p));
       } catch (IOException e) {

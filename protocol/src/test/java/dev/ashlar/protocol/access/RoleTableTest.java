@@ -50,14 +50,15 @@ class RoleTableTest {
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJournals GetProtection ListFrozenNarrowChunks
+      GetState ListBlocks GetActivity ListJournals GetProtection ListFrozenNarrowChunks Find ListObjects
       """;
 
+  private static final String OBJECTS = "PutDirectory Remove Verify ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test
   void clients() {
-    assertAllows(HOST, READ + WRITE + SCAN);
+    assertAllows(HOST, READ + WRITE + SCAN + OBJECTS);
     assertAllows(HOST.withReadOnly(true), READ + SCAN);
     for (PeerIdentity limited :
         List.of(HOST.withUser(7, 7), HOST.withPath("/a"), HOST.withVolume("v"))) {
@@ -73,6 +74,8 @@ class RoleTableTest {
         READ
             + WRITE
             + SCAN
+            + OBJECTS
+            + "CreateAccessKey RemoveAccessKey ListAccessKeys "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " SetQuota ReadManifest ReadBackupBlock"
             + BACKUP);
@@ -82,7 +85,7 @@ class RoleTableTest {
   void servers() {
     assertAllows(
         PeerIdentity.of("m", IdentityRole.MASTER),
-        READ + WRITE + SCAN + "Introduce Join FenceJournal DeleteJournal" + BACKUP);
+        READ + WRITE + SCAN + OBJECTS + "Introduce Join FenceJournal DeleteJournal" + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic");
