@@ -191,7 +191,10 @@ public final class PosixFileSystem implements Closeable {
     if (page != null) {
       return page;
     }
-    page = queries.query(new MasterRequest.ReadDir(inode, after, limit), MasterReply.Entries.class);
+    page =
+        queries.query(
+            files.listingQuery(new MasterRequest.ReadDir(inode, after, limit)),
+            MasterReply.Entries.class);
     return new MasterReply.Entries(
         page.entries().stream()
             .map(entry -> new MasterReply.Entry(entry.name(), current(entry.attr())))

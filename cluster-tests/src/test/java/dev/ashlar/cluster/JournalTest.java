@@ -254,12 +254,18 @@ class JournalTest {
   }
 
   @Test
-  void ownLookupsLeaveTheJournalOpen() throws IOException {
+  void ownLookupsAndListingsLeaveTheJournalOpen() throws IOException {
     try (PosixFileSystem posix = new PosixFileSystem(fs);
         OpenFile shared = posix.create(Attr.ROOT, "shared", 0644, new Owner(0, 0), true)) {
       journal(() -> {
         assertEquals((long) pages * PAGE, posix.lookup(Attr.ROOT, "shared").size());
         assertEquals((long) pages * PAGE, posix.getattr(shared.inode()).size());
+        assertEquals(
+            List.of((long) pages * PAGE),
+            posix.readdir(Attr.ROOT, "", 1000).entries().stream()
+                .filter(entry -> entry.name().equals("shared"))
+                .map(entry -> entry.attr().size())
+                .toList());
         sent.clear();
         shared.append(nextPage());
         shared.force();

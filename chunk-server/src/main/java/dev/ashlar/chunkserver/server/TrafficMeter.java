@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest.ReportTraffic;
@@ -29,12 +30,16 @@ final class TrafficMeter {
     intervalStartNs = clockNs.getAsLong();
   }
 
-  /** Thread-safe. Rebuilds and scrubs, which use a token for all chunks, do not count. */
+  /**
+   * Thread-safe. Rebuilds and scrubs, which use a token for all chunks, do not count. Nor do the
+   * folds of journals, which ask for much more than a record has.
+   */
   void count(Message request, int payloadBytes) {
     if (payloadBytes > 0) {
       writtenBytes.addAndGet(payloadBytes);
     } else if (request instanceof ChunkRequest.ReadBlock read
-        && read.token().chunk() != BlockToken.ANY_CHUNK) {
+        && read.token().chunk() != BlockToken.ANY_CHUNK
+        && read.token().group() != JournalFormat.GROUP) {
       readBytes.addAndGet(Math.clamp(read.length(), 0, ChunkHandler.MAX_READ_BYTES));
     } else if (request instanceof ChunkRequest.ReadBlocks batch) {
       batch.reads().forEach(read -> count(read, 0));

@@ -116,6 +116,7 @@ public final class JournalGate {
           MasterRequest.GetLayout _,
           ExtentRequest.OpenExtents _,
           CommittedRequest.CommittedLookup _,
+          CommittedRequest.CommittedListing _,
           ObjectRequest.Find _,
           ObjectRequest.ListObjects _ ->
           true;

@@ -32,4 +32,17 @@ public sealed interface CommittedRequest extends MasterRequest.Journal {
 
   @Tag(2112)
   record CommittedReadDir(MasterRequest.ReadDir query) implements CommittedRequest {}
+
+  /**
+   * Needs feature level 4.
+   *
+   * @param inodes the files that the caller is writing
+   */
+  @Tag(3180)
+  record CommittedListing(MasterRequest.ReadDir query, long[] inodes) implements CommittedRequest {
+    @Override
+    public boolean ignoresJournalOf(long inode) {
+      return Arrays.stream(inodes).anyMatch(own -> own == inode);
+    }
+  }
 }

@@ -293,13 +293,23 @@ public final class OpenFileTable {
   /**
    * A lookup that does not interrupt this client's journals. Pass its result to {@link #current}.
    */
-  public synchronized MasterRequest lookupQuery(long parent, String name) {
-    journaling.removeIf(file -> !file.hasJournal());
+  public MasterRequest lookupQuery(long parent, String name) {
     MasterRequest.Lookup query = new MasterRequest.Lookup(parent, name);
-    return journaling.isEmpty()
+    long[] own = journaledInodes();
+    return own.length == 0 ? query : new CommittedRequest.CommittedLookup(query, own);
+  }
+
+  /** Like {@link #lookupQuery}, for a listing. */
+  public MasterRequest listingQuery(MasterRequest.ReadDir query) throws AshlarException {
+    long[] own = journaledInodes();
+    return own.length == 0 || !services.level().recentlyAtLeast(FeatureLevel.STEPWISE)
         ? query
-        : new CommittedRequest.CommittedLookup(
-            query, journaling.stream().mapToLong(SharedFile::inode).toArray());
+        : new CommittedRequest.CommittedListing(query, own);
+  }
+
+  private synchronized long[] journaledInodes() {
+    journaling.removeIf(file -> !file.hasJournal());
+    return journaling.stream().mapToLong(SharedFile::inode).toArray();
   }
 
   /** The bytes of a file's unpublished writes. */
