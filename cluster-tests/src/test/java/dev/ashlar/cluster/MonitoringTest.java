@@ -44,6 +44,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
 
 /** Metrics, probes and the console of real processes. The last tests kill parts of the cluster. */
 @Tag("extended")
@@ -57,6 +59,7 @@ class MonitoringTest {
   private static final int NBD = MASTERS + SERVERS;
   private static final int MOUNT = NBD + 1;
   private static final int REPLICATE = MOUNT + 1;
+  private static final int S3 = REPLICATE + 1;
 
   @TempDir static Path dir;
   private static HttpClient http;
@@ -283,9 +286,10 @@ class MonitoringTest {
                 "/many",
                 "--as=/many-copy",
                 "--to=" + cluster.address(),
-                "--every=1h"));
+                "--every=1h"),
+            startGateway(S3, "s3", "--listen", address(S3 + 1)));
     try {
-      IntStream.rangeClosed(0, REPLICATE).forEach(process -> awaitReadiness(process, 200));
+      IntStream.rangeClosed(0, S3).forEach(process -> awaitReadiness(process, 200));
       run(nbdcopy, "--flush", data.toString(), "nbd+unix:///db?socket=" + dir + "/nbd");
       Await.until(
           "writes appear in the chart",
@@ -300,6 +304,7 @@ class MonitoringTest {
           "replicate exports its metrics",
           LIMIT,
           () -> get(REPLICATE, "/metrics").body().contains("ashlar_replication_"));
+      putObject();
       List<String> samples = scrapeAll();
       assertTrue(
           samples.contains(
@@ -322,9 +327,20 @@ class MonitoringTest {
     }
   }
 
+  private static void putObject() throws IOException {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+        S3Client s3 =
+            S3GatewayTest.connect(
+                address(S3 + 1), fs.accessKeys().create("test", List.of(), false))) {
+      s3.createBucket(b -> b.bucket("bucket"));
+      s3.putObject(b -> b.bucket("bucket").key("key"), RequestBody.fromString("text"));
+      s3.headBucket(b -> b.bucket("bucket")); // the connection has counted the PUT by then
+    }
+  }
+
   private static List<String> scrapeAll() throws Exception {
     List<String> samples = new ArrayList<>();
-    for (int process = 0; process <= REPLICATE; process++) {
+    for (int process = 0; process <= S3; process++) {
       Path text = Files.writeString(dir.resolve("metrics"), get(process, "/metrics").body());
       run(
           "sh",
@@ -339,7 +355,7 @@ class MonitoringTest {
 
   private static Set<String> unknownMetrics(Path file, List<String> samples) throws IOException {
     Set<String> names =
-        Pattern.compile("\\b(ashlar|process)_[a-z_]+")
+        Pattern.compile("\\b(ashlar|process)_[a-z0-9_]+")
             .matcher(Files.readString(file))
             .results()
             .map(match -> match.group())

@@ -87,8 +87,12 @@ class S3GatewayTest {
   }
 
   private static S3Client client(int gateway, AccessKeys.Created key) {
+    return connect("127.0.0.1:" + GATEWAYS.get(gateway).port(), key);
+  }
+
+  static S3Client connect(String address, AccessKeys.Created key) {
     return S3Client.builder()
-        .endpointOverride(URI.create("http://127.0.0.1:" + GATEWAYS.get(gateway).port()))
+        .endpointOverride(URI.create("http://" + address))
         .forcePathStyle(true)
         .region(Region.US_EAST_1)
         .credentialsProvider(
