@@ -75,7 +75,7 @@ final class PathGuard {
     try {
       opened = posix.openForReading(inode, linksTo(inode));
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.PERMISSION) {
+      if (e.code() != ErrorCode.TIMEOUT && e.code() != ErrorCode.UNAVAILABLE) {
         check(inode); // the name may lead to another file by now
       }
       throw e;
