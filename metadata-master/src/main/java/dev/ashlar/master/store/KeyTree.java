@@ -12,21 +12,60 @@ final class KeyTree {
   static final class Node {
     final byte[] key;
     final byte[] value;
+
+    /** The first 16 bytes of the key. They decide most comparisons without a load of the array. */
+    private final long high;
+
+    private final long low;
     private final int priority;
     private final @Nullable Node left;
     private final @Nullable Node right;
 
-    private Node(
-        byte[] key, byte[] value, int priority, @Nullable Node left, @Nullable Node right) {
+    private Node(byte[] key, byte[] value, int priority) {
       this.key = key;
       this.value = value;
       this.priority = priority;
+      high = word(key, 0);
+      low = word(key, Long.BYTES);
+      left = null;
+      right = null;
+    }
+
+    private Node(Node old, byte[] value, @Nullable Node left, @Nullable Node right) {
+      key = old.key;
+      high = old.high;
+      low = old.low;
+      priority = old.priority;
+      this.value = value;
       this.left = left;
       this.right = right;
     }
 
+    /** Eight bytes, padded with zeros, as a number whose signed order is that of the bytes. */
+    private static long word(byte[] key, int from) {
+      long word = 0;
+      for (int i = from; i < from + Long.BYTES; i++) {
+        word = word << 8 | (i < key.length ? key[i] & 0xFF : 0);
+      }
+      return word ^ Long.MIN_VALUE;
+    }
+
+    private static Node probe(byte[] key) {
+      return new Node(key, key, 0);
+    }
+
+    private int compareKey(Node other) {
+      if (high != other.high) {
+        return high < other.high ? -1 : 1;
+      }
+      if (low != other.low) {
+        return low < other.low ? -1 : 1;
+      }
+      return Arrays.compareUnsigned(key, other.key);
+    }
+
     private Node with(@Nullable Node newLeft, @Nullable Node newRight) {
-      return new Node(key, value, priority, newLeft, newRight);
+      return new Node(this, value, newLeft, newRight);
     }
   }
 
@@ -38,9 +77,10 @@ final class KeyTree {
 
   /** The entry with the greatest key that is at most this one. */
   @Nullable Node floor(byte[] key) {
+    Node probe = Node.probe(key);
     Node best = null;
     for (Node n = root; n != null; ) {
-      int order = Arrays.compareUnsigned(n.key, key);
+      int order = n.compareKey(probe);
       if (order == 0) {
         return n;
       }
@@ -52,9 +92,10 @@ final class KeyTree {
 
   /** The entry with the least key above this one, or equal to it if inclusive. */
   @Nullable Node above(byte[] key, boolean inclusive) {
+    Node probe = Node.probe(key);
     Node best = null;
     for (Node n = root; n != null; ) {
-      int order = Arrays.compareUnsigned(n.key, key);
+      int order = n.compareKey(probe);
       if (order == 0 && inclusive) {
         return n;
       }
@@ -70,43 +111,45 @@ final class KeyTree {
   }
 
   KeyTree put(byte[] key, byte[] value) {
-    return new KeyTree(put(root, key, value));
+    // The priority shapes the tree, but never changes a result.
+    return new KeyTree(put(root, new Node(key, value, ThreadLocalRandom.current().nextInt())));
   }
 
   KeyTree remove(byte[] key) {
-    return get(key) == null ? this : new KeyTree(remove(root, key));
+    return get(key) == null ? this : new KeyTree(remove(root, Node.probe(key)));
   }
 
-  private static Node put(@Nullable Node n, byte[] key, byte[] value) {
+  private static Node put(@Nullable Node n, Node entry) {
     if (n == null) {
-      // The priority shapes the tree, but never changes a result.
-      return new Node(key, value, ThreadLocalRandom.current().nextInt(), null, null);
+      return entry;
     }
-    int order = Arrays.compareUnsigned(key, n.key);
+    int order = entry.compareKey(n);
     if (order == 0) {
-      return new Node(n.key, value, n.priority, n.left, n.right);
+      return new Node(n, entry.value, n.left, n.right);
     }
     if (order < 0) {
-      Node child = put(n.left, key, value);
+      Node child = put(n.left, entry);
       return child.priority > n.priority
           ? child.with(child.left, n.with(child.right, n.right))
           : n.with(child, n.right);
     }
-    Node child = put(n.right, key, value);
+    Node child = put(n.right, entry);
     return child.priority > n.priority
         ? child.with(n.with(n.left, child.left), child.right)
         : n.with(n.left, child);
   }
 
-  private static @Nullable Node remove(@Nullable Node n, byte[] key) {
+  private static @Nullable Node remove(@Nullable Node n, Node entry) {
     if (n == null) {
       return null;
     }
-    int order = Arrays.compareUnsigned(key, n.key);
+    int order = entry.compareKey(n);
     if (order == 0) {
       return join(n.left, n.right);
     }
-    return order < 0 ? n.with(remove(n.left, key), n.right) : n.with(n.left, remove(n.right, key));
+    return order < 0
+        ? n.with(remove(n.left, entry), n.right)
+        : n.with(n.left, remove(n.right, entry));
   }
 
   private static @Nullable Node join(@Nullable Node low, @Nullable Node high) {

@@ -20,7 +20,7 @@ record Overlay(KeyTree puts, KeyTree hidden, long bytes) {
   static final Overlay EMPTY = new Overlay(KeyTree.EMPTY, KeyTree.EMPTY, 0);
 
   /** Heap that a change takes besides its key and value. */
-  private static final int OVERHEAD = 80;
+  private static final int OVERHEAD = 96;
 
   private static final int DELETE_BATCH = 1_024;
   private static final byte[] FIRST = {0};

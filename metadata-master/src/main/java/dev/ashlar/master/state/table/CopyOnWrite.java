@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -53,10 +54,14 @@ final class CopyOnWrite {
     if (snapshot == null || Keys.number(key, 0) >= snapshot.nextInode()) {
       return;
     }
+    long inode = Keys.number(key, 0);
+    if (RowHistory.isSavedFor(txn, key, snapshot.id())) {
+      return;
+    }
     byte[] old = txn.get(key);
     if (!Arrays.equals(old, value)
-        && RowHistory.seenBy(stored, key, snapshot.id()) == null
-        && isCovered(Keys.number(key, 0), 0)) {
+        && isCovered(inode, 0)
+        && RowHistory.seenBy(stored, key, snapshot.id()) == null) {
       RowHistory.save(txn::put, key, snapshot.id(), old);
     }
   }
@@ -73,9 +78,11 @@ final class CopyOnWrite {
   private boolean isCovered(long inode, int level) {
     Boolean known = covered.get(inode);
     if (known == null) {
+      byte[] key = Table.INODES.key(inode);
       known =
           level == MAX_LEVELS
-              || RowHistory.seenBy(stored, Table.INODES.key(inode), 0) != null
+              || RowHistory.isSavedFor(txn, key, Objects.requireNonNull(newest).id())
+              || RowHistory.seenBy(stored, key, 0) != null
               || isCoveredByName(stored.inode(inode), level);
       covered.put(inode, known);
     }

@@ -89,6 +89,11 @@ public final class RowHistory {
     return found;
   }
 
+  /** Whether a value is saved under exactly this id. Much cheaper than a scan. */
+  static boolean isSavedFor(ReadTxn txn, byte[] key, long snapshot) {
+    return txn.get(key(key, snapshot)) != null;
+  }
+
   /** The value that a snapshot sees; null if that is the live one. */
   static @Nullable Saved seenBy(Tables t, byte[] key, long snapshot) {
     List<Saved> found = from(t, key, snapshot, 1);
