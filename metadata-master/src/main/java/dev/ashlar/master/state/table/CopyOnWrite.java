@@ -30,6 +30,9 @@ final class CopyOnWrite {
   private boolean loaded;
   private @Nullable SnapshotRow newest;
 
+  /** Whether values may still be saved under a higher id than that of {@link #newest}. */
+  private boolean newerDeleted;
+
   CopyOnWrite(WriteTxn txn, Tables stored) {
     this.txn = txn;
     this.stored = stored;
@@ -61,7 +64,7 @@ final class CopyOnWrite {
     byte[] old = txn.get(key);
     if (!Arrays.equals(old, value)
         && isCovered(inode, 0)
-        && RowHistory.seenBy(stored, key, snapshot.id()) == null) {
+        && (!newerDeleted || RowHistory.seenBy(stored, key, snapshot.id()) == null)) {
       RowHistory.save(txn::put, key, snapshot.id(), old);
     }
   }
@@ -69,6 +72,7 @@ final class CopyOnWrite {
   private @Nullable SnapshotRow newest() {
     if (!loaded) {
       newest = SnapshotRow.newestBefore(stored, Long.MAX_VALUE);
+      newerDeleted = newest != null && newest.slot() != SnapshotRow.head(stored).lastSlot();
       loaded = true;
     }
     return newest;
@@ -82,8 +86,8 @@ final class CopyOnWrite {
       known =
           level == MAX_LEVELS
               || RowHistory.isSavedFor(txn, key, Objects.requireNonNull(newest).id())
-              || RowHistory.seenBy(stored, key, 0) != null
-              || isCoveredByName(stored.inode(inode), level);
+              || isCoveredByName(stored.inode(inode), level)
+              || RowHistory.seenBy(stored, key, 0) != null;
       covered.put(inode, known);
     }
     return known;
