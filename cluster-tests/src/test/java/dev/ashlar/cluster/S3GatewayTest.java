@@ -46,6 +46,7 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3ClientBuilder;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.S3Exception;
@@ -91,14 +92,17 @@ class S3GatewayTest {
   }
 
   static S3Client connect(String address, AccessKeys.Created key) {
+    return builder("http://" + address, key).build();
+  }
+
+  static S3ClientBuilder builder(String url, AccessKeys.Created key) {
     return S3Client.builder()
-        .endpointOverride(URI.create("http://" + address))
+        .endpointOverride(URI.create(url))
         .forcePathStyle(true)
         .region(Region.US_EAST_1)
         .credentialsProvider(
             StaticCredentialsProvider.create(
-                AwsBasicCredentials.create(key.key().id(), key.secret())))
-        .build();
+                AwsBasicCredentials.create(key.key().id(), key.secret())));
   }
 
   @AfterAll
@@ -305,6 +309,20 @@ class S3GatewayTest {
     put("own/a/b/c", "x");
     s3.deleteObject(b -> b.bucket(bucket).key("own/a/b/c"));
     assertEquals(0, host.getattr(own).size());
+  }
+
+  @Test
+  void snapshotsCanBeReadButNotChanged() throws IOException {
+    put("k", "old");
+    admin.snapshots().create(inode(""), "s");
+    put("k", "new");
+    for (String key : List.of(".snapshots/s/k", ".snapshots/new", ".snapshots/s/d/")) {
+      fails("AccessDenied", () -> put(key, ""));
+      fails("AccessDenied", () -> s3.deleteObject(b -> b.bucket(bucket).key(key)));
+    }
+    assertEquals("old", new String(get(".snapshots/s/k"), UTF_8));
+    assertEquals(1, s3.listObjectsV2(b -> b.bucket(bucket)).keyCount());
+    assertEquals(1, s3.listObjectsV2(b -> b.bucket(bucket).prefix(".snapshots/s/")).keyCount());
   }
 
   @Test

@@ -125,9 +125,9 @@ public final class FileNamer {
       Inodes.validName(c, path.get(found));
       EntryRow entry = c.entry(directory.attr().inode(), path.get(found));
       if (entry == null) {
+        TreeGuard.requireLive(c, directory.attr().inode(), path.get(found));
         break;
       }
-      TreeGuard.requireLive(entry.inode());
       directory = Inodes.directory(c, entry.inode());
     }
     return new Parents(directory, path.subList(found, path.size()));

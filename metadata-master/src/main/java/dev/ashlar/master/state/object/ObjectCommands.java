@@ -102,7 +102,10 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   private KeyPath live(long bucket, String key) {
     TreeGuard.requireLive(bucket);
     KeyPath path = KeyPath.of(c, bucket, key);
-    path.rows().forEach(row -> TreeGuard.requireLive(row.attr().inode()));
+    int found = path.rows().size() - 1;
+    if (found < path.names().size()) {
+      TreeGuard.requireLive(c, path.rows().getLast().attr().inode(), path.names().get(found));
+    }
     return path;
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -45,6 +46,13 @@ public final class TreeGuard {
           ErrorCode.PERMISSION,
           ErrorReply.READ_ONLY_SNAPSHOT
               + ": copy the files out of it, or use 'ashlar snapshot restore'");
+    }
+  }
+
+  /** Refuses a path that leads into the snapshots of a directory, which has no such entry. */
+  public static void requireLive(Changes c, long directory, String missingName) {
+    if (missingName.equals(SnapshotIds.DIRECTORY) && SnapshotRow.anyOf(c, directory)) {
+      requireLive(SnapshotIds.of(SnapshotIds.LIST_SLOT, directory));
     }
   }
 
