@@ -39,6 +39,12 @@ public interface FileWriter extends WritableByteChannel {
     }
   }
 
+  /**
+   * Gives the buffers that all writers of a client share back until the next write. Call it before
+   * a long wait for more data. It makes nothing durable.
+   */
+  default void pause() throws AshlarException {}
+
   /** The bytes written or skipped so far. */
   long size();
 

@@ -67,6 +67,17 @@ final class NewFileWriter implements FileWriter {
   }
 
   @Override
+  public void pause() throws AshlarException {
+    checkOpen();
+    try {
+      writer.pause();
+    } catch (Throwable e) {
+      fail(e);
+      throw e;
+    }
+  }
+
+  @Override
   public long size() {
     return writer.size();
   }

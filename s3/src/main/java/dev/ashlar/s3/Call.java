@@ -87,6 +87,13 @@ final class Call implements AutoCloseable {
     return hasStreamSlot;
   }
 
+  void releaseStreamSlot() {
+    if (hasStreamSlot) {
+      hasStreamSlot = false;
+      memory.streams.release();
+    }
+  }
+
   /** Reads and verifies the whole body. */
   byte[] body(int maxBytes) throws IOException {
     if (maxBytes > SMALL_DOCUMENT_BYTES
@@ -111,8 +118,6 @@ final class Call implements AutoCloseable {
     if (hasDocumentSlot) {
       memory.documents.release();
     }
-    if (hasStreamSlot) {
-      memory.streams.release();
-    }
+    releaseStreamSlot();
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.s3;
 
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.http.Exchange;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -40,11 +41,21 @@ record Puts(Storage storage) {
   /** Writes and verifies the payload, and leaves the commit to the caller. */
   static Digest receive(Call call, FileWriter writer) throws IOException {
     Payload payload = call.payload();
-    for (ByteBuffer data = payload.next(); data != null; data = payload.next()) {
-      if (writer.size() > READ_AHEAD && call.tryTakeStreamSlot()) {
-        call.response().exchange().readAhead(READ_AHEAD);
+    Exchange exchange = call.response().exchange();
+    exchange.onStall(() -> {
+      exchange.readAhead(Exchange.DEFAULT_READ_AHEAD);
+      call.releaseStreamSlot();
+      writer.pause();
+    });
+    try {
+      for (ByteBuffer data = payload.next(); data != null; data = payload.next()) {
+        if (writer.size() > READ_AHEAD && call.tryTakeStreamSlot()) {
+          exchange.readAhead(READ_AHEAD);
+        }
+        var _ = writer.write(data);
       }
-      var _ = writer.write(data);
+    } finally {
+      exchange.onStall(null);
     }
     call.response().count(writer.size());
     return Digest.of(payload.result());

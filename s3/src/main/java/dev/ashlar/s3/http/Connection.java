@@ -22,7 +22,6 @@ import org.slf4j.LoggerFactory;
 /** Passes the messages of a channel to one thread, and stops reading while that is behind. */
 @NullMarked
 final class Connection extends ChannelInboundHandlerAdapter {
-  static final int DEFAULT_READ_AHEAD = 64 << 10;
 
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
   private static final int MAX_PIPELINED = 32;
@@ -39,7 +38,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   private int queuedRequests;
   private boolean closed;
   private volatile boolean stopping;
-  private volatile int readAhead = DEFAULT_READ_AHEAD;
+  private volatile int readAhead = Exchange.DEFAULT_READ_AHEAD;
 
   Connection(Channel channel, Duration idle) {
     this.channel = channel;
@@ -98,6 +97,23 @@ final class Connection extends ChannelInboundHandlerAdapter {
       HttpObject message = inbox.remove();
       count(message, -1);
       return message;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Waits for a message or the end. Returns what is left of the timeout. */
+  long awaitMessage(long timeoutNs) throws IOException {
+    lock.lock();
+    try {
+      long leftNs = timeoutNs;
+      while (inbox.isEmpty() && !closed && leftNs > 0) {
+        leftNs = changed.awaitNanos(leftNs);
+      }
+      return leftNs;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("Interrupted", e);

@@ -30,14 +30,27 @@ import org.jspecify.annotations.Nullable;
 /** One request and its response. For the thread of its connection. */
 @NullMarked
 public final class Exchange implements Body, AutoCloseable {
+  public static final int DEFAULT_READ_AHEAD = 64 << 10;
+
   /** How long an unwanted body is discarded, because many clients read nothing while they send. */
   private static final Duration LINGER = Duration.ofSeconds(10);
+
+  /** Waits for the body add up to this before they count as a stall. */
+  private static final long STALL_NS = Duration.ofMillis(500).toNanos();
+
+  /** Frees what a request should not keep while its client is slow. */
+  @FunctionalInterface
+  public interface StallListener {
+    void stalled() throws IOException;
+  }
 
   private final Connection connection;
   private final Channel channel;
   private final HttpRequest request;
   private final Duration idle;
   private @Nullable HttpContent content;
+  private @Nullable StallListener stallListener;
+  private long untilStallNs = STALL_NS;
   private boolean continueDue;
   private boolean received;
   private boolean responded;
@@ -65,6 +78,11 @@ public final class Exchange implements Body, AutoCloseable {
     connection.readAhead(bytes);
   }
 
+  /** Sets the listener that {@link #next} calls; null for none. */
+  public void onStall(@Nullable StallListener listener) {
+    stallListener = listener;
+  }
+
   /** The first call tells a waiting client to send the body. */
   @Override
   public @Nullable ByteBuffer next() throws IOException {
@@ -72,6 +90,13 @@ public final class Exchange implements Body, AutoCloseable {
       continueDue = false;
       channel.writeAndFlush(
           new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+    }
+    if (stallListener != null && !received) {
+      untilStallNs = connection.awaitMessage(untilStallNs);
+      if (untilStallNs <= 0) {
+        untilStallNs = STALL_NS;
+        stallListener.stalled();
+      }
     }
     return receive(idle);
   }
@@ -178,6 +203,6 @@ public final class Exchange implements Body, AutoCloseable {
   @Override
   public void close() {
     releaseContent();
-    connection.readAhead(Connection.DEFAULT_READ_AHEAD);
+    connection.readAhead(DEFAULT_READ_AHEAD);
   }
 }

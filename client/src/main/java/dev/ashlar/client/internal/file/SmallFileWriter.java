@@ -74,6 +74,13 @@ public final class SmallFileWriter implements PutWriter {
     return streaming().trySkip(bytes);
   }
 
+  @Override
+  public void pause() throws AshlarException {
+    if (large != null) {
+      large.pause();
+    }
+  }
+
   private void ensureCapacity(int bytes) {
     if (bytes > buffered.capacity()) {
       ByteBuffer larger =

@@ -30,6 +30,9 @@ public final class StreamingWriter implements PutWriter {
    */
   private static final int CHUNKS_PER_COMMIT = 256;
 
+  /** A paused writer keeps at most this much outside the shared buffers. */
+  private static final int MAX_PARKED_BYTES = 256 << 10;
+
   private final ClientServices services;
   private final String title;
   private final StagingFile staging;
@@ -41,6 +44,9 @@ public final class StreamingWriter implements PutWriter {
 
   /** Takes over at the first hole, or when a chunk cannot be written as planned. */
   private @Nullable MutableFile rest;
+
+  /** The last bytes, from a {@link #pause} until the next use. */
+  private @Nullable ByteBuffer parked;
 
   public StreamingWriter(ClientServices services, PutOptions options) throws AshlarException {
     this.services = services;
@@ -59,6 +65,7 @@ public final class StreamingWriter implements PutWriter {
 
   @Override
   public void write(ByteBuffer source) throws AshlarException {
+    resume();
     while (source.hasRemaining()) {
       ByteBuffer step =
           source.slice(source.position(), (int) Math.min(source.remaining(), stepBytes));
@@ -78,6 +85,7 @@ public final class StreamingWriter implements PutWriter {
 
   @Override
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
+    resume();
     long start = size();
     while (rest == null && size() - start < limit) {
       long step = Math.min(limit - (size() - start), stepBytes);
@@ -104,7 +112,33 @@ public final class StreamingWriter implements PutWriter {
     return true;
   }
 
+  @Override
+  public void pause() throws AshlarException {
+    if (rest != null || parked != null) {
+      return;
+    }
+    ByteBuffer tail = stream.cutAtStripe();
+    parked = tail;
+    try {
+      stream.awaitSent();
+    } catch (AshlarException e) {
+      recover(e);
+    }
+    if (tail.remaining() > MAX_PARKED_BYTES) {
+      resume();
+    }
+  }
+
+  private void resume() throws AshlarException {
+    ByteBuffer tail = parked;
+    parked = null;
+    if (tail != null) {
+      write(tail);
+    }
+  }
+
   private void seal() throws AshlarException {
+    resume();
     if (rest == null) {
       try {
         stream.seal();
@@ -144,7 +178,7 @@ public final class StreamingWriter implements PutWriter {
 
   @Override
   public long size() {
-    return rest != null ? rest.size() : stream.size();
+    return (rest != null ? rest.size() : stream.size()) + (parked == null ? 0 : parked.remaining());
   }
 
   @Override

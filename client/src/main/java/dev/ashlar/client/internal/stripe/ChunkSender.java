@@ -183,6 +183,15 @@ final class ChunkSender implements AutoCloseable {
     collectFinished();
   }
 
+  /** Waits until the memory of all batches is free or evictable. */
+  void awaitBatches() throws AshlarException {
+    while (inFlight.stream()
+        .flatMap(chunk -> chunk.batches().stream())
+        .anyMatch(StripeBatch::isInFlight)) {
+      awaitReplies();
+    }
+  }
+
   /**
    * Allocates an empty batch, processing replies while it waits for memory. If other writers keep
    * taking the memory, it settles for one stripe.

@@ -236,6 +236,33 @@ public final class ContentWriter implements AutoCloseable {
     return last == null ? null : last.crcs();
   }
 
+  /**
+   * Sends the whole stripes so far, and starts again with small batches. Returns the remaining
+   * bytes, which are no longer part of the stream.
+   */
+  public ByteBuffer cutAtStripe() {
+    nextStripes = 1;
+    ChunkWrite current = chunk;
+    StripeBatch filling = batch;
+    if (current == null || filling == null) {
+      return ByteBuffer.allocate(0);
+    }
+    ByteBuffer tail = filling.removePartialStripe();
+    size -= tail.remaining();
+    if (filling.bytes() > 0) {
+      add(current, filling, current.length() + filling.bytes() == policy.chunkBytes());
+    } else {
+      batch = null;
+      filling.free();
+    }
+    return tail;
+  }
+
+  /** Waits until other writers can have the memory of all stripes that were sent. */
+  public void awaitSent() throws AshlarException {
+    sender.awaitBatches();
+  }
+
   /** Sends and seals all bytes so far. On return they are durable, but not committed. */
   public void seal() throws AshlarException {
     finishChunk();

@@ -152,6 +152,15 @@ final class StripeBatch implements BufferPool.Evictable {
     return views;
   }
 
+  /** Removes the bytes after the last whole stripe, and returns a copy of them. */
+  ByteBuffer removePartialStripe() {
+    ByteBuffer tail = ByteBuffer.allocate(hasPartialStripe() ? bytes % policy.stripeBytes() : 0);
+    int kept = bytes - tail.capacity();
+    data().stream().skip(Math.ceilDiv(kept, policy.cellBytes())).forEach(tail::put);
+    bytes = kept;
+    return tail.flip();
+  }
+
   /** The buffer of block {@code index}, borrowed from the reservation on first use. */
   PooledBuffer piece(int index) {
     PooledBuffer piece = pieces[index];
@@ -211,6 +220,11 @@ final class StripeBatch implements BufferPool.Evictable {
         pool.addEvictable(this);
       }
     }
+  }
+
+  /** Whether a server has yet to confirm the batch. */
+  boolean isInFlight() {
+    return waitingFor != 0;
   }
 
   /** Whether {@link #reclaim} would succeed now. */
