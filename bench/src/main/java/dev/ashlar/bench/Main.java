@@ -15,6 +15,7 @@ import org.apache.commons.cli.CommandLine;
 import org.apache.commons.cli.DefaultParser;
 import org.apache.commons.cli.Options;
 import org.apache.commons.cli.ParseException;
+import org.jspecify.annotations.Nullable;
 
 /** {@code bin/ashlar bench}: measures a cluster that it starts for itself, or the codec by JMH. */
 public final class Main {
@@ -52,6 +53,7 @@ public final class Main {
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
+             ashlar bench s3 [OPTIONS]             measure the S3 gateway, and with --peer another server beside it
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
@@ -62,19 +64,21 @@ public final class Main {
       failover (the leading master is killed), start, machine (the hardware limits for put, get
       and sync). The default is all of them.
 
-        --size MIB       size of the large file or the volume, default 1024; for volume 2048
+        --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
-                         snapshots: default 1000000
-        --threads N      threads of the parallel cases, default 8
+                         snapshots, and keys of the s3 listing: default 1000000
+        --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      volume, mount: duration of a timed workload, default 12 and 10; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount 6; for scale, snapshots and metrics 3
-        --policy P       default rs-6-3; for volume and mount rs-4-2; for scale, snapshots and metrics rs-2-1
+        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots and metrics 3
+        --policy P       default rs-6-3; for volume, mount and s3 rs-4-2; for scale, snapshots and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
+        --peer URL       s3: http://HOST:PORT of a server for the key in AWS_ACCESS_KEY_ID and
+                         AWS_SECRET_ACCESS_KEY; a new bucket with 6 GB stays there
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -105,7 +109,7 @@ public final class Main {
     for (String name :
         List.of(
             "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir",
-            "seconds", "writes", "tree")) {
+            "seconds", "writes", "tree", "peer")) {
       options.addOption(null, name, true, "");
     }
     return options.addOption(null, "json", false, "").addOption(null, "no-fsck", false, "");
@@ -132,6 +136,7 @@ public final class Main {
     List<String> cases;
     boolean json;
     boolean fsck;
+    S3Connection.Endpoint peer;
     try {
       CommandLine line = new DefaultParser().parse(options(), arguments);
       json = line.hasOption("json");
@@ -144,7 +149,9 @@ public final class Main {
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
       boolean snapshots = cases.equals(List.of(SnapshotCase.NAME));
       boolean threeServers = scale || metrics || snapshots;
-      boolean standalone = threeServers || cases.equals(List.of(TlsCase.NAME));
+      boolean s3 = cases.equals(List.of(S3Case.NAME));
+      peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
+      boolean standalone = threeServers || s3 || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
         if (!standalone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
@@ -152,7 +159,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, s3, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
@@ -170,15 +177,23 @@ public final class Main {
               number(
                   line,
                   "servers",
-                  threeServers ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio ? 6 : 10),
-              line.getOptionValue("policy", threeServers ? "rs-2-1" : fio ? "rs-4-2" : "rs-6-3"),
+                  threeServers ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio || s3 ? 6 : 10),
+              line.getOptionValue(
+                  "policy", threeServers ? "rs-2-1" : fio || s3 ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
-              (long) number(line, "size", volume ? VolumeCase.DEFAULT_MIB : 1024) << 20,
+              (long)
+                      number(
+                          line,
+                          "size",
+                          volume ? VolumeCase.DEFAULT_MIB : s3 ? S3Case.DEFAULT_MIB : 1024)
+                  << 20,
               number(
                   line,
                   "files",
-                  scale ? ScaleCase.DEFAULT_FILES : snapshots ? SnapshotCase.DEFAULT_FILES : 2000),
-              number(line, "threads", 8),
+                  scale
+                      ? ScaleCase.DEFAULT_FILES
+                      : snapshots ? SnapshotCase.DEFAULT_FILES : s3 ? S3Case.DEFAULT_KEYS : 2000),
+              number(line, "threads", s3 ? S3Case.DEFAULT_CONNECTIONS : 8),
               number(line, "repeat", 3),
               number(
                   line,
@@ -193,7 +208,7 @@ public final class Main {
       return 2;
     }
     try {
-      return run(settings, cases, json, fsck);
+      return run(settings, cases, json, fsck, peer);
     } catch (IOException e) {
       System.err.println("ashlar bench: " + e.getMessage());
       return 1;
@@ -229,7 +244,12 @@ public final class Main {
     }
   }
 
-  private static int run(Settings settings, List<String> cases, boolean json, boolean fsck)
+  private static int run(
+      Settings settings,
+      List<String> cases,
+      boolean json,
+      boolean fsck,
+      S3Connection.@Nullable Endpoint peer)
       throws IOException {
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     if (cases.contains(MetricsCase.NAME)) {
@@ -242,6 +262,10 @@ public final class Main {
     }
     if (cases.contains(SnapshotCase.NAME)) {
       SnapshotCase.run(settings, out);
+      return 0;
+    }
+    if (cases.contains(S3Case.NAME)) {
+      S3Case.run(settings, peer, out);
       return 0;
     }
     if (cases.contains(SCALE)) {

@@ -80,4 +80,8 @@ final class Parallel {
     Arrays.sort(nanos);
     return new Times(seconds, nanos);
   }
+
+  static double median(List<Double> values) {
+    return values.stream().sorted().toList().get(values.size() / 2);
+  }
 }

@@ -102,7 +102,7 @@ final class SnapshotCase {
           rates.computeIfAbsent(name, _ -> new ArrayList<>()).add(times.perSecond()));
     }
     Map<String, Double> medians = new LinkedHashMap<>();
-    rates.forEach((name, all) -> medians.put(name, median(all)));
+    rates.forEach((name, all) -> medians.put(name, Parallel.median(all)));
     return medians;
   }
 
@@ -139,11 +139,11 @@ final class SnapshotCase {
     }
     out.accept(
         Result.of("snapshot of " + SMALL_TREE_FILES + " files")
-            .with("p50-ms", median(smallMs))
+            .with("p50-ms", Parallel.median(smallMs))
             .with("max-ms", Collections.max(smallMs)));
     out.accept(
         Result.of("snapshot of all files")
-            .with("p50-ms", median(largeMs))
+            .with("p50-ms", Parallel.median(largeMs))
             .with("max-ms", Collections.max(largeMs)));
   }
 
@@ -183,9 +183,5 @@ final class SnapshotCase {
           "The " + name + " has " + bytes + " bytes of data instead of " + expected);
     }
     return Result.of(name).with("files", files).with("ms", ms);
-  }
-
-  private static double median(List<Double> values) {
-    return values.stream().sorted().toList().get(values.size() / 2);
   }
 }

@@ -88,6 +88,15 @@ final class BenchTest {
 
   @Test
   @Tag("extended")
+  void s3CaseReportsEveryJob(@TempDir Path dir) throws Exception {
+    String text = measure(dir, "s3");
+    for (String job : List.of("PUT 16 KiB", "GET 16 KiB", "MB/s", "listing", "peak-MiB")) {
+      assertTrue(text.contains(job), text);
+    }
+  }
+
+  @Test
+  @Tag("extended")
   void snapshotCaseReportsBothRatios(@TempDir Path dir) throws Exception {
     String text = measure(dir, "snapshots");
     assertEquals(5, text.lines().filter(line -> line.contains("%-of-no-snapshots")).count(), text);
@@ -158,7 +167,7 @@ final class BenchTest {
     String text = said.toString(StandardCharsets.UTF_8);
     assertEquals(0, exit, text);
     List<String> lines = text.lines().toList();
-    assertTrue(lines.size() >= 10, text);
+    assertTrue(lines.size() >= 7, text);
     assertTrue(lines.stream().allMatch(l -> l.startsWith("{\"name\":")), text);
     return text;
   }
