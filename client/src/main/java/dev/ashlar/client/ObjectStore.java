@@ -119,10 +119,26 @@ public final class ObjectStore {
    * @param expected if not null, fails with EXISTS unless the object still has this version
    */
   public boolean remove(long bucket, String key, @Nullable Attr expected) throws AshlarException {
-    CommitFiles.Condition condition =
+    return submitRemove(
+        bucket,
+        key,
         expected == null
             ? CommitFiles.Condition.ANY
-            : new CommitFiles.Condition(expected.inode(), expected.version());
+            : new CommitFiles.Condition(expected.inode(), expected.version()));
+  }
+
+  /**
+   * Deletes a directory if it is empty and has no snapshots or settings of its own. Fails with
+   * EXISTS if it is an object.
+   *
+   * @param key ends with a slash
+   */
+  public void prune(long bucket, String key) throws AshlarException {
+    var _ = submitRemove(bucket, key, CommitFiles.Condition.ABSENT);
+  }
+
+  private boolean submitRemove(long bucket, String key, CommitFiles.Condition condition)
+      throws AshlarException {
     try {
       services
           .masters()

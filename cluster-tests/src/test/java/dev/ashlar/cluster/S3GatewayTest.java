@@ -312,6 +312,16 @@ class S3GatewayTest {
   }
 
   @Test
+  void aBucketGoesWithItsEmptyDirectoriesUnlessOneHasAQuota() throws IOException {
+    long limited = host.mkdirs("/buckets/" + bucket + "/a/b", 0755).inode();
+    admin.quotas().set(limited, 1 << 20, 0);
+    fails("BucketNotEmpty", () -> s3.deleteBucket(b -> b.bucket(bucket)));
+    admin.quotas().set(limited, 0, 0);
+    s3.deleteBucket(b -> b.bucket(bucket));
+    fails("NoSuchBucket", () -> put("k", ""));
+  }
+
+  @Test
   void snapshotsCanBeReadButNotChanged() throws IOException {
     put("k", "old");
     admin.snapshots().create(inode(""), "s");

@@ -23,10 +23,15 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -197,18 +202,22 @@ class S3HttpTest {
     expect("AccessDenied", post(Map.of("key", "elsewhere"), DATA));
     expect("AccessDenied", post(Map.of("key", "up/a", "x-amz-meta-a", "1"), DATA));
     expect("SignatureDoesNotMatch", post(Map.of("key", "up/b", "x-amz-signature", "0"), DATA));
+    expect("KeyTooLong", post(Map.of("key", "${filename}".repeat(1000), "policy", ""), DATA));
     assertEquals(List.of("up/f é"), keys());
+    clockOffset = Duration.ofDays(9);
+    expect("a week", post(Map.of("key", "up/late"), DATA));
   }
 
   private String post(Map<String, String> own, byte[] file) throws IOException {
-    String scope = "20260101/us-east-1/s3/aws4_request";
+    String scope =
+        LocalDate.now(ZoneOffset.UTC).toString().replace("-", "") + "/us-east-1/s3/aws4_request";
     String document =
         """
         {"expiration": "%s", "conditions": [{"bucket": "%s"}, ["starts-with", "$key", "up/"],
          ["content-length-range", 1, %d], ["starts-with", "$x-amz-algorithm", ""],
          ["starts-with", "$x-amz-credential", ""]]}
         """
-            .formatted(Instant.now().plus(HOUR), bucket, DATA.length);
+            .formatted(Instant.now().plus(Duration.ofDays(30)), bucket, DATA.length);
     String policy = Base64.getEncoder().encodeToString(document.getBytes(UTF_8));
     Map<String, String> fields = new TreeMap<>();
     fields.put("policy", policy);
@@ -226,6 +235,49 @@ class S3HttpTest {
     body.writeBytes("\r\n--edge--\r\n".getBytes(UTF_8));
     return send(
         "POST", "/", body.toByteArray(), "Content-Type: multipart/form-data; boundary=edge");
+  }
+
+  @Test
+  void aHeaderCannotCancelThePayloadHashOfAUrl() throws Exception {
+    String hash = HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(DATA));
+    String time = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
+    String scope = time.substring(0, 8) + "/r/s3/aws4_request";
+    String query =
+        "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Content-Sha256=%s&X-Amz-Credential=%s&X-Amz-Date=%s&X-Amz-Expires=3600&X-Amz-SignedHeaders=host"
+            .formatted(hash, (key.key().id() + "/" + scope).replace("/", "%2F"), time);
+    String canonical =
+        String.join("\n", "PUT", "/k", query, "host:" + bucket + "." + DOMAIN, "", "host", hash);
+    String text =
+        String.join(
+            "\n",
+            "AWS4-HMAC-SHA256",
+            time,
+            scope,
+            HexFormat.of()
+                .formatHex(MessageDigest.getInstance("SHA-256").digest(canonical.getBytes(UTF_8))));
+    String url =
+        "/k?"
+            + query
+            + "&X-Amz-Signature="
+            + SignatureV4.sign(SignatureV4.signingKey(key.secret(), scope), text);
+    expect("Mismatch", send("PUT", url, new byte[1], "x-amz-content-sha256: UNSIGNED-PAYLOAD"));
+    expect("200 OK", send("PUT", url, DATA));
+  }
+
+  @Test
+  void anUnsupportedSettingInTheQueryIsNotIgnored() {
+    S3Exception refusal =
+        assertThrows(
+            S3Exception.class,
+            () ->
+                s3.putObject(
+                    b ->
+                        b.bucket(bucket)
+                            .key("k")
+                            .overrideConfiguration(
+                                c -> c.putRawQueryParameter("x-amz-acl", "public-read")),
+                    RequestBody.empty()));
+    assertEquals(501, refusal.statusCode());
   }
 
   @Test

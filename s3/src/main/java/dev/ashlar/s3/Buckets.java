@@ -2,6 +2,7 @@ package dev.ashlar.s3;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.s3.wire.Request;
@@ -21,9 +22,6 @@ import org.jspecify.annotations.NullMarked;
 record Buckets(Storage storage) {
   private static final int MAX_LISTED = 10_000;
   private static final int PAGE = 1_000;
-
-  /** No key reaches deeper. */
-  private static final int MAX_DEPTH = ObjectRequest.MAX_KEY_BYTES / 2;
 
   void list(Call call) throws IOException {
     Request request = call.request();
@@ -126,12 +124,12 @@ record Buckets(Storage storage) {
     long bucket = storage.bucket(name);
     try {
       if (storage.objects().list(bucket, "", "", "", 1).isEmpty()
-          && hasOnlyDirectories(bucket, 0, false)) {
-        var _ = hasOnlyDirectories(bucket, 0, true);
+          && hasOnlyDirectories(bucket, "", _ -> {})) {
+        var _ = hasOnlyDirectories(bucket, "", key -> storage.objects().prune(bucket, key));
       }
       storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
     } catch (AshlarException e) {
-      throw e.code() == ErrorCode.NOT_EMPTY
+      throw e.code() == ErrorCode.NOT_EMPTY || e.code() == ErrorCode.EXISTS
           ? S3Error.BUCKET_NOT_EMPTY.because(String.valueOf(e.getMessage()), e)
           : e;
     }
@@ -139,22 +137,22 @@ record Buckets(Storage storage) {
     call.response().send(204);
   }
 
-  /** Whether a tree has neither files nor snapshots. With {@code remove}, it is emptied too. */
-  private boolean hasOnlyDirectories(long directory, int depth, boolean remove)
-      throws AshlarException {
-    if (depth > MAX_DEPTH || !storage.fs().snapshots().list(directory).isEmpty()) {
+  /** Whether a tree has neither files nor snapshots. Visits its directories, the deepest first. */
+  private boolean hasOnlyDirectories(long directory, String prefix, Storage.Task<String> visitor)
+      throws IOException {
+    if (FileNames.toBytes(prefix).length > ObjectRequest.MAX_KEY_BYTES
+        || !storage.fs().snapshots().list(directory).isEmpty()) {
       return false;
     }
     for (String after = ""; after != null; ) {
       MasterReply.Entries page = storage.fs().readdir(directory, after, 16);
       for (MasterReply.Entry entry : page.entries()) {
+        String key = prefix + entry.name() + "/";
         if (!entry.attr().isDirectory()
-            || !hasOnlyDirectories(entry.attr().inode(), depth + 1, remove)) {
+            || !hasOnlyDirectories(entry.attr().inode(), key, visitor)) {
           return false;
         }
-        if (remove) {
-          storage.fs().rmdir(directory, entry.name());
-        }
+        visitor.run(key);
       }
       after = page.more() ? page.entries().getLast().name() : null;
     }

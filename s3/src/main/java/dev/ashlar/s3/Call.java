@@ -8,7 +8,10 @@ import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A request whose sender is known, and its response. */
 @NullMarked
@@ -20,21 +23,23 @@ final class Call implements AutoCloseable {
   static final int SMALL_DOCUMENT_BYTES = 64 << 10;
 
   static final int LARGE_DOCUMENT_BYTES = 4 << 20;
+  private static final Duration DOCUMENT_TIMEOUT = Duration.ofSeconds(30);
 
   /**
    * The slots of a gateway.
    *
-   * @param documents for requests and responses with large XML documents
+   * @param responses for large XML documents that are sent
+   * @param requests for those that are received, which a client can delay
    * @param streams for transfers with large buffers. Others go on with small ones
    */
-  record Memory(Slots documents, Slots streams) {}
+  record Memory(Slots responses, Slots requests, Slots streams) {}
 
   private final Request request;
   private final AccessKey key;
   private final Payload payload;
   private final Response response;
   private final Memory memory;
-  private boolean hasDocumentSlot;
+  private @Nullable Slots documentSlot;
   private boolean hasStreamSlot;
 
   Call(Request request, AccessKey key, Payload payload, Response response, Memory memory) {
@@ -76,9 +81,13 @@ final class Call implements AutoCloseable {
   }
 
   void takeDocumentSlot() throws IOException {
-    if (!hasDocumentSlot) {
-      memory.documents.take();
-      hasDocumentSlot = true;
+    take(memory.responses);
+  }
+
+  private void take(Slots slots) throws IOException {
+    if (documentSlot == null) {
+      slots.take();
+      documentSlot = slots;
     }
   }
 
@@ -98,7 +107,15 @@ final class Call implements AutoCloseable {
   byte[] body(int maxBytes) throws IOException {
     if (maxBytes > SMALL_DOCUMENT_BYTES
         && (payload.length() < 0 || payload.length() > SMALL_DOCUMENT_BYTES)) {
-      takeDocumentSlot();
+      take(memory.requests);
+      long deadlineNs = System.nanoTime() + DOCUMENT_TIMEOUT.toNanos();
+      response
+          .exchange()
+          .onStall(() -> {
+            if (System.nanoTime() - deadlineNs > 0) {
+              throw new SocketTimeoutException();
+            }
+          });
     }
     return payload.limitedTo(maxBytes).readAll();
   }
@@ -115,8 +132,8 @@ final class Call implements AutoCloseable {
 
   @Override
   public void close() {
-    if (hasDocumentSlot) {
-      memory.documents.release();
+    if (documentSlot != null) {
+      documentSlot.release();
     }
     releaseStreamSlot();
   }

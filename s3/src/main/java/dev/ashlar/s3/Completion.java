@@ -1,6 +1,8 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.FileRange;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -40,7 +42,7 @@ record Completion(Storage storage) {
         parse(XmlElement.parse(call.body(Call.LARGE_DOCUMENT_BYTES), "CompleteMultipartUpload"));
     Digest digest;
     try {
-      digest = assemble(request, listed);
+      digest = assembleOrExplain(request, listed);
     } catch (S3Exception e) {
       // An earlier or concurrent attempt may have succeeded.
       StoredObject object =
@@ -76,6 +78,19 @@ record Completion(Storage storage) {
       listed.put((int) number, part);
     }
     return listed;
+  }
+
+  /** If a part was deleted or replaced meanwhile, the second attempt finds out why. */
+  private Digest assembleOrExplain(Request request, NavigableMap<Integer, XmlElement> listed)
+      throws IOException {
+    try {
+      return assemble(request, listed);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.VERSION_GONE) {
+        throw e;
+      }
+      return assemble(request, listed);
+    }
   }
 
   private Digest assemble(Request request, NavigableMap<Integer, XmlElement> listed)

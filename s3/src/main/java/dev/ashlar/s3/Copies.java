@@ -14,6 +14,7 @@ import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
 import java.time.Instant;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -30,7 +31,6 @@ record Copies(Storage storage) {
   static final String SOURCE = "x-amz-copy-source";
 
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{1,18})-(\\d{1,18})");
-  private static final int READ_BYTES = 256 << 10;
 
   private record Source(String bucket, String key) {}
 
@@ -182,15 +182,29 @@ record Copies(Storage storage) {
         && (reader == null || length == reader.size())) {
       return known;
     }
-    call.takeDocumentSlot(); // for the read-ahead
+
     Algorithm.Running running = algorithm.start();
-    ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
-    for (long done = 0; reader != null && done < length; ) {
-      done +=
-          reader.read(
-              offset + done, buffer.clear().limit((int) Math.min(READ_BYTES, length - done)));
-      running.update().accept(buffer.flip());
+    if (reader != null) {
+      Transfer.run(call, reader, offset, length, new Checksummer(running));
     }
     return Checksum.of(algorithm, running.finish().get());
+  }
+
+  private record Checksummer(Algorithm.Running running) implements WritableByteChannel {
+    @Override
+    public int write(ByteBuffer data) {
+      int length = data.remaining();
+      running.update().accept(data.duplicate());
+      data.position(data.limit());
+      return length;
+    }
+
+    @Override
+    public boolean isOpen() {
+      return true;
+    }
+
+    @Override
+    public void close() {}
   }
 }

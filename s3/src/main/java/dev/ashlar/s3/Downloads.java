@@ -26,9 +26,6 @@ record Downloads(Storage storage) {
   /** Up to this size, a body is read before the response starts. */
   private static final int BUFFERED_BYTES = 64 << 10;
 
-  /** What a transfer without a slot reads at a time. */
-  private static final int STEP_BYTES = 128 << 10;
-
   void get(Call call) throws IOException {
     Request request = call.request();
     Response response = call.response();
@@ -166,14 +163,7 @@ record Downloads(Storage storage) {
       call.response().send(status, bytes.array());
     } else {
       ResponseChannel body = new ResponseChannel(call.response(), status, range.size());
-      for (long done = 0; done < range.size(); ) {
-        long left = range.size() - done;
-        done +=
-            reader.transferTo(
-                range.offset() + done,
-                left <= STEP_BYTES || call.tryTakeStreamSlot() ? left : STEP_BYTES,
-                body);
-      }
+      Transfer.run(call, reader, range.offset(), range.size(), body);
     }
     call.response().count(range.size());
   }

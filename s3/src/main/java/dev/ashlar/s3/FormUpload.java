@@ -2,6 +2,7 @@ package dev.ashlar.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.PostPolicy;
@@ -58,7 +59,7 @@ final class FormUpload {
           new Metadata(
               Metadata.of(request).headers(),
               tagging == null
-                  ? Map.of()
+                  ? Metadata.of(request).tags()
                   : Tags.parse(
                       XmlElement.parse(tagging.getBytes(UTF_8), "Tagging"), Tags.MAX_OF_OBJECT));
       String redirect =
@@ -97,7 +98,7 @@ final class FormUpload {
         if (key == null) {
           break;
         }
-        form.put("key", key.replace("${filename}", part.filename().replaceFirst(".*[/\\\\]", "")));
+        form.put("key", expand(key, part.filename()));
         form.put("bucket", bucket);
         return form;
       }
@@ -107,6 +108,15 @@ final class FormUpload {
     }
     throw S3Error.INVALID_ARGUMENT.because(
         "The form needs the field 'key', and after it the field 'file'");
+  }
+
+  /** The form is not yet authenticated, so the result must not be much larger than it. */
+  private static String expand(String key, String path) throws S3Exception {
+    String name = path.substring(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1);
+    if (Math.max(key.length(), name.length()) > ObjectRequest.MAX_KEY_BYTES) {
+      throw S3Error.KEY_TOO_LONG.because("The key or the file name of the form is too long");
+    }
+    return key.replace("${filename}", name);
   }
 
   private static Request toPut(String bucket, Map<String, String> form) throws S3Exception {

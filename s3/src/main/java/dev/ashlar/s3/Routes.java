@@ -82,7 +82,7 @@ final class Routes {
             && !parameters.contains(name)
             && !SUBRESOURCES.contains(name)
             && !IGNORED.contains(name)
-            && !Authenticator.isAmzName(name)) {
+            && !(Authenticator.isAmzName(name) && !request.headers().contains("authorization"))) {
           throw unsupported("The parameter '" + name + "'");
         }
       }

@@ -40,6 +40,9 @@ final class ObjectListing {
   private static final int SCAN_ROWS = 128;
   private static final List<String> XATTRS = List.of(ObjectCommand.DIGEST);
 
+  /** No gateway writes a longer one. */
+  private static final int MAX_DIGEST_BYTES = 4096;
+
   private record Child(byte[] key, EntryRow entry) {}
 
   private final Tables t;
@@ -182,7 +185,10 @@ final class ObjectListing {
   }
 
   private ObjectReply.Node node(long inode) {
-    return ObjectQueries.node(t, Inodes.existing(t, inode).attr(), XATTRS);
+    ObjectReply.Node node = ObjectQueries.node(t, Inodes.existing(t, inode).attr(), XATTRS);
+    return node.xattrs().stream().anyMatch(xattr -> xattr.value().length > MAX_DIGEST_BYTES)
+        ? new ObjectReply.Node(node.attr(), List.of())
+        : node;
   }
 
   private void add(byte[] key, ObjectReply.@Nullable Node node) {

@@ -129,6 +129,7 @@ public final class Authenticator {
         request.addHeader(parameter.getKey(), parameter.getValue());
       }
     }
+    request.headers().set(PAYLOAD_HEADER, payload); // the header itself need not be signed
     return signature;
   }
 
@@ -147,6 +148,11 @@ public final class Authenticator {
     }
     Matcher credential =
         credential(form.getOrDefault("x-amz-credential", ""), S3Error.INVALID_ARGUMENT);
+    Instant day = time(credential.group(2).substring(0, 8) + "T000000Z");
+    if (day.isAfter(clock.instant().plus(MAX_SKEW))
+        || day.plus(MAX_VALIDITY.plusDays(1)).isBefore(clock.instant())) {
+      throw S3Error.ACCESS_DENIED.because("A form is valid for a week after its credential's date");
+    }
     AccessKey key = keys.verify(credential.group(1), credential.group(2), policy, signature).key();
     return PostPolicy.check(key, policy, form, clock.instant());
   }

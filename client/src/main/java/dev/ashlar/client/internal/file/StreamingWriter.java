@@ -30,8 +30,8 @@ public final class StreamingWriter implements PutWriter {
    */
   private static final int CHUNKS_PER_COMMIT = 256;
 
-  /** A paused writer keeps at most this much outside the shared buffers. */
-  private static final int MAX_PARKED_BYTES = 256 << 10;
+  /** A paused writer keeps at most this much outside the shared buffers: a stripe of rs-6-3. */
+  private static final int MAX_PARKED_BYTES = 384 << 10;
 
   private final ClientServices services;
   private final String title;
