@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3
+# For 4-s3, the directory must also have the jars of the AWS SDK.
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -26,6 +27,8 @@ if [ "$level" = 4-mount ]; then
   run FixtureMount
 elif [ "$level" = 4-snapshots ]; then
   run FixtureSnapshots
+elif [ "$level" = 4-s3 ]; then
+  run FixtureObjects
 else
   run FixtureFiles write "$level"
   if [ "$level" -ge 3 ]; then run FixtureJournal; fi

@@ -28,6 +28,7 @@ import java.util.UUID;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -116,6 +117,16 @@ final class StoredFormatTest {
           dir.resolve("backup"),
           _ -> {});
       assertEquals(FeatureLevel.STEPWISE, BackupFile.verify(dir.resolve("backup")).featureLevel());
+    }
+  }
+
+  @Test
+  void opensWhatAnS3GatewayStored() throws Exception {
+    unpack("level-4-s3", true);
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      FixtureObjects.verify(fs);
     }
   }
 
