@@ -155,28 +155,35 @@ final class S3Case {
         .computeIfAbsent(server.name(), _ -> new ArrayList<>());
   }
 
-  /** Full pages from random positions, in turns from a small and a large directory. */
+  /**
+   * Full pages from random positions, in turns from a small and a large directory. Each is read
+   * twice, because only the small one is soon in the caches anyway.
+   */
   private void listings(AshlarFileSystem fs, S3Connection.Endpoint server) throws IOException {
     int[] sizes = {Math.ceilDiv(settings.files(), 100), settings.files()};
     for (int size : sizes) {
       fill(fs, size);
     }
-    List<List<Double>> ms = List.of(new ArrayList<>(), new ArrayList<>());
+    List<List<Double>> first = List.of(new ArrayList<>(), new ArrayList<>());
+    List<List<Double>> again = List.of(new ArrayList<>(), new ArrayList<>());
     SplittableRandom random = new SplittableRandom(1);
     try (S3Connection connection = new S3Connection(server)) {
       for (int page = 0; page < 2 * PAGES; page++) {
         int size = sizes[page % 2];
         String after = key(random.nextInt(Math.max(1, size - 1000)));
-        long startNs = System.nanoTime();
-        var _ = connection.get("/keys-" + size, "list-type=2&start-after=" + after);
-        ms.get(page % 2).add((System.nanoTime() - startNs) / 1e6);
+        for (List<List<Double>> ms : List.of(first, again)) {
+          long startNs = System.nanoTime();
+          var _ = connection.get("/keys-" + size, "list-type=2&start-after=" + after);
+          ms.get(page % 2).add((System.nanoTime() - startNs) / 1e6);
+        }
       }
     }
     for (int i = 0; i < sizes.length; i++) {
       out.accept(
           Result.of("page of a listing")
               .with("keys", sizes[i])
-              .with("p50-ms", Parallel.median(ms.get(i))));
+              .with("p50-ms", Parallel.median(first.get(i)))
+              .with("again-p50-ms", Parallel.median(again.get(i))));
     }
   }
 
