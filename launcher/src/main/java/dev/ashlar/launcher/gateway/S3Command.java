@@ -41,6 +41,9 @@ public final class S3Command implements CliCommand {
           "listen", "root", "domain", "tls-cert", "tls-key", "upload-expiry", "http", "http-names");
   private static final long GARBAGE_BYTES = 64L << 20;
 
+  /** For uploads, and as much again for downloads. */
+  private static final long BUFFER_BYTES = 64L << 20;
+
   @Override
   public String name() {
     return "s3";
@@ -106,6 +109,12 @@ public final class S3Command implements CliCommand {
       refuse(in, List.of("bucket", "read-only", "json"), "a gateway");
       serve(in);
     } else {
+      if (!in.operands().getFirst().equals("key")) {
+        throw new UsageException(
+            "Unexpected operand '"
+                + in.operands().getFirst()
+                + "': give 'key ...', or none for a gateway");
+      }
       refuse(in, GATEWAY_OPTIONS, "keys");
       S3Keys.run(in);
     }
@@ -127,7 +136,8 @@ public final class S3Command implements CliCommand {
     HttpSettings http = HttpOption.read(in);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
-            AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
+            AshlarFileSystem.connect(
+                Connection.config(in).withMemoryBytes(BUFFER_BYTES), CredentialsOption.load(in));
         Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
       S3Gateway.requireSupport(fs, settings.root());
       S3Gateway gateway;
@@ -170,9 +180,10 @@ public final class S3Command implements CliCommand {
 
   private static S3Gateway.Settings settings(Invocation in) throws UsageException, FailedException {
     String root = in.text("root", S3Gateway.DEFAULT_ROOT);
-    if (!root.startsWith("/")) {
+    if (!root.startsWith("/") || List.of(root.split("/", -1)).contains("..")) {
       throw new UsageException(
-          "--root takes an absolute path in the cluster, such as " + S3Gateway.DEFAULT_ROOT);
+          "--root takes an absolute path in the cluster without '..', such as "
+              + S3Gateway.DEFAULT_ROOT);
     }
     String domain = in.text("domain", "").toLowerCase(Locale.ROOT);
     if (in.has("domain") && !domain.matches("[a-z0-9]([a-z0-9.-]*[a-z0-9])?")) {
@@ -196,6 +207,11 @@ public final class S3Command implements CliCommand {
     String key = in.text("tls-key");
     if ((certificate == null) != (key == null)) {
       throw new UsageException("Give both --tls-cert and --tls-key, or neither");
+    }
+    for (String file : certificate == null ? List.<String>of() : List.of(certificate, key)) {
+      if (!new File(file).canRead()) {
+        throw new FailedException("Cannot read " + file + ": check its path and permissions");
+      }
     }
     try {
       return certificate == null

@@ -50,6 +50,9 @@ final class S3Keys {
         in.has("bucket")
             ? Stream.of(in.text("bucket", "").split(",", -1)).map(String::strip).distinct().toList()
             : List.of();
+    if (buckets.size() > AccessKey.MAX_BUCKETS) {
+      throw new UsageException("--bucket takes at most " + AccessKey.MAX_BUCKETS + " names");
+    }
     for (String bucket : buckets) {
       if (!S3Names.isBucket(bucket) || bucket.contains("*")) {
         throw new UsageException(

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,6 +32,11 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
   private static final int PORT_OFFSET = -1;
 
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(512, 32, 512);
+
+  /** Makes glibc return freed buffers to the system, as in bin/ashlar. */
+  private static final List<String> MALLOC_SETTINGS =
+      List.of("env", "MALLOC_ARENA_MAX=2", "MALLOC_MMAP_THRESHOLD_=131072");
+
   private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
   private static final String KEY_VARIABLE = "export AWS_ACCESS_KEY_ID=";
 
@@ -49,25 +55,26 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
     List<String> lines = provideKey("http://" + address);
     if (!Processes.running(directory).containsKey(NAME)) {
       Processes.requireFreePorts(List.of(port));
-      Process process =
-          Processes.start(
-              JavaCommand.server(
-                  JavaCommand.Kind.FULL,
-                  MEMORY,
-                  List.of(
-                      "s3",
-                      "--cluster",
-                      settings.address(),
-                      "--listen",
-                      address,
-                      new LocalCredentials(directory, settings).flag(LocalCredentials.ADMIN))),
-              directory.log(NAME));
+      List<String> command = new ArrayList<>(MALLOC_SETTINGS);
+      command.addAll(
+          JavaCommand.server(
+              JavaCommand.Kind.FULL,
+              MEMORY,
+              List.of(
+                  "s3",
+                  "--cluster",
+                  settings.address(),
+                  "--listen",
+                  address,
+                  new LocalCredentials(directory, settings).flag(LocalCredentials.ADMIN))));
+      Process process = Processes.start(command, directory.log(NAME));
       new PidFile(directory.pid(NAME)).claim(process.pid());
       Processes.awaitPorts(List.of(port), START_TIMEOUT, () -> process.isAlive() ? "" : NAME);
       if (!process.isAlive()) {
         throw new FailedException(
             "The S3 gateway did not start: " + Processes.tail(directory.log(NAME)));
       }
+      out.println("Started the S3 gateway.");
     }
     out.println(
         "S3 is at http://" + address + ". These settings are also in " + environment() + ":");
