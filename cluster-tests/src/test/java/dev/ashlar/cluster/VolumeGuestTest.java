@@ -173,6 +173,7 @@ class VolumeGuestTest {
           kill -9 $(pid gateway); wait $writer
           kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
           [ "$(volume map vm1)" = $device ]; wait $writer
+          volume resize vm1 128m; volume map vm1; chroot /host /sbin/resize2fs $device; echo "grown $(blockdev --getsize64 $device)"
           if volume unmap vm1; then exit 1; fi
           fstrim /mnt; umount /mnt; volume unmap $device
           [ "$(ls /host/run/ashlar-mappings)" = lock ]; [ $(cat /sys/block/${device#/dev/}/size) = 0 ]; echo unmapped
@@ -187,7 +188,9 @@ class VolumeGuestTest {
                   + relays
                   + "'");
       Await.until("the guest powers off", JAVA_IN_GUEST, () -> !guest.process().isAlive());
-      for (String step : List.of("mapped /dev/nbd0 67108864 write back", "is in use", "unmapped")) {
+      for (String step :
+          List.of(
+              "mapped /dev/nbd0 67108864 write back", "grown 134217728", "is in use", "unmapped")) {
         assertTrue(guest.output().contains(step), guest.output());
       }
       rig.volume("export vm1 ./copy");

@@ -91,6 +91,12 @@ final class SharedVolume implements BlockDevice {
   }
 
   @Override
+  public long latestSize() throws AshlarException {
+    size = query(BlockDevice::size);
+    return size;
+  }
+
+  @Override
   public boolean isReadOnly() {
     return false;
   }

@@ -215,12 +215,7 @@ public final class Volumes {
     catalog.setAttribute(inode, Catalog.GROW_TO, Long.toString(size));
     try {
       do {
-        Optional<LeasedLog> log = attacher.tryLease(name);
-        if (log.isPresent()) {
-          attacher
-              .serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false)
-              .close(); // attaching applies the request
-        }
+        applyGrowth(name, inode);
         if (info(name).sizeBytes() >= size) {
           return;
         }
@@ -228,6 +223,27 @@ public final class Volumes {
       throw attacher.attached(name);
     } finally {
       catalog.removeAttribute(inode, Catalog.GROW_TO);
+    }
+  }
+
+  /**
+   * Attaching applies the request. Like the cleaner, this changes nothing that a client has read,
+   * so one that has not written yet must not take it for another writer.
+   */
+  private void applyGrowth(VolumeName name, long inode) throws AshlarException {
+    Attacher own =
+        new ClientRegistry(catalog).writableClient(inode).isPresent()
+            ? new Attacher(catalog, WriterToken.CLEANER, ioTimeout)
+            : attacher;
+    Optional<LeasedLog> log = own.tryLease(name);
+    try {
+      if (log.isPresent()) {
+        own.serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false).close();
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.LEASE_LOST) { // the client's gateway took over, and applies it
+        throw e;
+      }
     }
   }
 

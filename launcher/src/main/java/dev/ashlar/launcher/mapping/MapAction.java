@@ -129,6 +129,11 @@ public final class MapAction {
                   + device.get().path()
                   + "' first");
         }
+        if (!readOnly) {
+          try (call) {
+            device.get().grow(mapping.label(), call.volumes().info(name).sizeBytes());
+          }
+        }
         print(device.get());
         return ExitCode.GOOD;
       }

@@ -89,6 +89,28 @@ public record LocalDevice(Driver driver, int index) {
     return Optional.empty();
   }
 
+  /** Enlarges the device, also while it is in use. Does nothing if it is large enough. */
+  public void grow(String label, long bytes) throws IOException {
+    try {
+      if (sectors() < bytes / SECTOR_BYTES) {
+        switch (driver) {
+          case NBD -> NbdDriver.grow(this, label, bytes);
+          case LOOP -> LoopDriver.grow(this, bytes);
+        }
+      }
+    } catch (Errno e) {
+      throw new IOException("Cannot enlarge " + path() + ": " + e.getMessage(), e);
+    }
+    if (sectors() < bytes / SECTOR_BYTES) {
+      throw new IOException(path() + " cannot grow while it is mapped: unmap it, then map again");
+    }
+  }
+
+  private long sectors() throws IOException {
+    return Long.parseLong(
+        Files.readString(SYS_BLOCK.resolve(driver.toString() + index, "size")).strip());
+  }
+
   /** Releases the device, whether or not it is in use. */
   public void detach() throws IOException {
     try {

@@ -1,6 +1,7 @@
 package dev.ashlar.mount.block;
 
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.linux.DeviceCalls;
@@ -20,15 +21,22 @@ import java.util.EnumSet;
  */
 public final class LoopDriver {
   private static final long LOOP_CLR_FD = 0x4C01;
+  private static final long LOOP_SET_STATUS64 = 0x4C04;
+  private static final long LOOP_GET_STATUS64 = 0x4C05;
   private static final long LOOP_CONFIGURE = 0x4C0A;
   private static final long LOOP_CTL_GET_FREE = 0x4C82;
   private static final int CONFIG_BYTES = 304;
   private static final int CONFIG_BLOCK_SIZE = 4;
+  private static final int CONFIG_STATUS = 8;
   private static final int CONFIG_FLAGS = 60;
+  private static final int STATUS_SIZE_LIMIT = 32;
   private static final int LO_FLAGS_READ_ONLY = 1;
   private static final int LO_FLAGS_PARTSCAN = 8;
   private static final int LO_FLAGS_DIRECT_IO = 16;
   private static final int MAX_ATTEMPTS = 100;
+
+  /** Larger than any volume. The size limit of the device selects a part, and can grow. */
+  private static final long FILE_BYTES = 1L << 50;
 
   /** The content of a device. Thread-safe. */
   public interface Disk {
@@ -61,10 +69,10 @@ public final class LoopDriver {
                 false,
                 EnumSet.of(MountOptions.Flag.NOSUID, MountOptions.Flag.NODEV)));
     try {
-      fuse.serve(new DiskFile(label, disk, size).fileSystem());
+      fuse.serve(new DiskFile(label, disk, FILE_BYTES).fileSystem());
       int file = Libc.open(mountPoint.resolve(label), readOnly ? 0 : Libc.O_RDWR, 0);
       try {
-        configureFreeDevice(file, readOnly);
+        configureFreeDevice(file, size, readOnly);
       } finally {
         Libc.close(file);
       }
@@ -89,9 +97,10 @@ public final class LoopDriver {
     }
   }
 
-  private static void configureFreeDevice(int file, boolean readOnly) {
+  private static void configureFreeDevice(int file, long size, boolean readOnly) {
     MemorySegment config = Arena.ofAuto().allocate(CONFIG_BYTES, Long.BYTES);
     config.set(JAVA_INT, 0, file);
+    config.set(JAVA_LONG, CONFIG_STATUS + STATUS_SIZE_LIMIT, size);
     config.set(JAVA_INT, CONFIG_BLOCK_SIZE, LocalDevice.SECTOR_BYTES);
     config.set(
         JAVA_INT,
@@ -110,6 +119,13 @@ public final class LoopDriver {
         }
       }
     }
+  }
+
+  static void grow(LocalDevice device, long size) {
+    MemorySegment status = Arena.ofAuto().allocate(CONFIG_BYTES, Long.BYTES);
+    var _ = ioctl(device.path(), LOOP_GET_STATUS64, status);
+    status.set(JAVA_LONG, STATUS_SIZE_LIMIT, size);
+    var _ = ioctl(device.path(), LOOP_SET_STATUS64, status);
   }
 
   /** If the device is open, the kernel detaches it at its last close. */

@@ -103,6 +103,14 @@ public final class NbdDriver {
     DeviceCalls.awaitHangUp(descriptor(socket));
   }
 
+  static void grow(LocalDevice device, String label, long size) {
+    new Netlink(Netlink.family(FAMILY), CMD_RECONFIGURE)
+        .put(ATTR_BACKEND_IDENTIFIER, label)
+        .putInt(ATTR_INDEX, device.index())
+        .putLong(ATTR_SIZE_BYTES, size)
+        .send();
+  }
+
   static void disconnect(LocalDevice device) {
     new Netlink(Netlink.family(FAMILY), CMD_DISCONNECT).putInt(ATTR_INDEX, device.index()).send();
   }

@@ -16,6 +16,11 @@ public interface BlockDevice {
 
   long size();
 
+  /** Like {@link #size}, but asks whether another process has enlarged the device. */
+  default long latestSize() throws AshlarException {
+    return size();
+  }
+
   boolean isReadOnly();
 
   void read(long offset, ByteBuffer target) throws AshlarException;

@@ -127,6 +127,11 @@ public final class WriteThrough implements BlockDevice {
   }
 
   @Override
+  public long latestSize() throws AshlarException {
+    return device.latestSize();
+  }
+
+  @Override
   public boolean isReadOnly() {
     return device.isReadOnly();
   }

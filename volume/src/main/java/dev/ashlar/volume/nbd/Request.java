@@ -1,5 +1,6 @@
 package dev.ashlar.volume.nbd;
 
+import dev.ashlar.protocol.AshlarException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -81,7 +82,13 @@ record Request(int flags, int type, long cookie, long offset, long length) {
     if (has(Nbd.CMD_FLAG_NO_HOLE) && has(Nbd.CMD_FLAG_FAST_ZERO)) {
       return new Failure(Nbd.ENOTSUP, "Allocating zeros is not faster than writing them");
     }
-    return validateRange(session.device().size());
+    try {
+      return validateRange(session.device().size()) == null
+          ? null
+          : validateRange(session.device().latestSize());
+    } catch (AshlarException e) {
+      return new Failure(Nbd.EIO, String.valueOf(e.getMessage()));
+    }
   }
 
   private @Nullable Failure validateRange(long size) {
