@@ -4,8 +4,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
 
@@ -77,31 +77,7 @@ final class Trash {
   }
 
   /** Deletes this directory with all that is left in it. */
-  void delete(OrderedTasks tasks) throws IOException {
-    Attr top = TreeEditor.find(fs, parent, name);
-    if (top != null && top.isDirectory()) {
-      Restorer.requireNoSnapshots(fs, top.inode(), 0);
-      Subtrees.walk(
-          fs,
-          parent,
-          "/",
-          new MasterReply.Entry(name, top),
-          new Subtrees.Visitor() {
-            @Override
-            public boolean visit(long directory, String path, MasterReply.Entry entry)
-                throws IOException {
-              if (!entry.attr().isDirectory()) {
-                tasks.run(() -> fs.unlink(directory, entry.name()));
-              }
-              return entry.attr().isDirectory();
-            }
-
-            @Override
-            public void leave(long directory, MasterReply.Entry emptied) throws IOException {
-              tasks.then(() -> fs.rmdir(directory, emptied.name()));
-            }
-          });
-      tasks.drain();
-    }
+  void delete(World world) throws IOException {
+    new Trees(fs, world).delete(parent, name);
   }
 }

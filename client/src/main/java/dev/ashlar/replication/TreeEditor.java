@@ -59,6 +59,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private final AshlarFileSystem fs;
   private final PosixFileSystem posix;
+  private final World world;
   private final long root;
   private final BasePaths base;
   private final Mode mode;
@@ -86,6 +87,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       Mode mode) {
     this.fs = fs;
     this.posix = posix;
+    this.world = world;
     this.mode = mode;
     root = SnapshotIds.inode(frozen);
     base = new BasePaths(fs, frozen);
@@ -354,7 +356,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private void end(Change.@Nullable Metadata wanted) throws IOException {
     beginPhase(3);
-    trash.delete(tasks);
+    trash.delete(world);
     if (wanted != null) {
       attributes.apply(fs.getattr(root), wanted, true);
     }
