@@ -22,6 +22,8 @@
     <module>s3</module>
     <module>monitor</module>
     <module>launcher</module>
+    <module>csi</module>
+    <module>hadoop</module>
     <module>simulation</module>
     <module>torture</module>
     <module>bench</module>
@@ -42,8 +44,10 @@
     <excluded.groups>slow,extended</excluded.groups>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
+    <hadoop.version>3.5.0</hadoop.version>
     <jmh.version>1.37</jmh.version>
     <netty.version>4.2.21.Final</netty.version>
+    <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.20</slf4j.version>
   </properties>
@@ -62,11 +66,14 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>csi</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>6.1.3</version><type>pom</type><scope>import</scope></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
+    <dependency><groupId>io.grpc</groupId><artifactId>grpc-bom</artifactId><version>1.85.1</version><type>pom</type><scope>import</scope></dependency>
+    <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.1</version></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-bom</artifactId><version>1.10.0</version><type>pom</type><scope>import</scope></dependency>
     <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId><version>0.9.3</version></dependency>
@@ -80,6 +87,15 @@
     <dependency><groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><version>2.59.7</version><exclusions>
       <exclusion><groupId>software.amazon.awssdk</groupId><artifactId>netty-nio-client</artifactId></exclusion>
     </exclusions></dependency>
+    <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><version>${hadoop.version}</version><exclusions>
+      <exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion>
+      <exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-reload4j</artifactId></exclusion>
+    </exclusions></dependency>
+    <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><version>${hadoop.version}</version><type>test-jar</type><exclusions>
+      <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+    </exclusions></dependency>
+    <!-- Hadoop's compiled tests fail with later versions. -->
+    <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.12.2</version></dependency>
     <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId><version>${jmh.version}</version></dependency>
   </dependencies></dependencyManagement>
 
@@ -133,6 +149,9 @@
           <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
         </parameter>
       </configuration></plugin>
+      <plugin><groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>3.10.3</version>
+        <configuration><protocVersion>${protobuf.version}</protocVersion></configuration>
+        <executions><execution><goals><goal>generate</goal></goals></execution></executions></plugin>
       <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
       <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
       <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>

@@ -8,6 +8,9 @@
   </properties>
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>csi</artifactId></dependency>
+    <!-- Only for the order of the build. -->
+    <dependency><groupId>dev.ashlar</groupId><artifactId>hadoop</artifactId><version>${project.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId></dependency>
   </dependencies>

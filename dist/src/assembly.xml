@@ -10,8 +10,11 @@
       <includes><include>README.md</include><include>LICENSE</include><include>docs/**</include><include>deploy/**</include></includes>
     </fileSet>
   </fileSets>
+  <files>
+    <file><source>${project.basedir}/../hadoop/target/ashlar-hadoop.jar</source><outputDirectory>lib/hadoop</outputDirectory><fileMode>0644</fileMode></file>
+  </files>
   <dependencySets>
-    <!-- The manifest of each main jar selects its class path: the servers' names neither simulation nor torture. -->
+    <!-- The manifest of each main jar selects its class path: the servers' names neither simulation, torture nor gRPC. -->
     <dependencySet>
       <outputDirectory>lib</outputDirectory><useProjectArtifact>false</useProjectArtifact><fileMode>0644</fileMode>
     </dependencySet>

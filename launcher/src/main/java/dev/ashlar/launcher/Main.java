@@ -53,7 +53,7 @@ public final class Main {
   }
 
   /** Sets up Netty, logging and the standard streams of this process. */
-  static Terminal initializeProcess() {
+  public static Terminal initializeProcess() {
     NettyDefaults.apply();
     PrintStream err =
         new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
@@ -89,6 +89,7 @@ public final class Main {
                     List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
                 new NbdCommand())));
     sections.add(new Program.Section("Object storage", List.of(new S3Command())));
+    sections.add(new Program.Section("Kubernetes", List.of(ToolCommand.CSI)));
     sections.add(
         new Program.Section(
             "Servers of a real cluster",

@@ -1,0 +1,88 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Block volumes. */
+@NullMarked
+record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
+  BlockStorage(AshlarFileSystem fs) {
+    this(fs, new Volumes(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
+  }
+
+  private Optional<Attr> file(Id id) throws AshlarException {
+    return Records.find(fs, VolumeFiles.DIRECTORY + "/" + id.volumeName());
+  }
+
+  Optional<VolumeInfo> info(Id volume) throws AshlarException {
+    return file(volume).isEmpty()
+        ? Optional.empty()
+        : Optional.of(volumes.info(volume.volumeName()));
+  }
+
+  @Override
+  public OptionalLong size(Id volume) throws AshlarException {
+    return info(volume).stream().mapToLong(VolumeInfo::sizeBytes).findAny();
+  }
+
+  @Override
+  public Map<String, Instant> snapshots(Id volume) throws AshlarException {
+    return info(volume).stream()
+        .flatMap(info -> info.snapshots().stream())
+        .collect(
+            Collectors.toMap(
+                snapshot -> snapshot.name().replaceFirst("^.*@", ""),
+                snapshot -> Instant.parse(snapshot.created())));
+  }
+
+  @Override
+  public void create(Id volume, long bytes, String policy, @Nullable Id source) throws IOException {
+    if (file(volume).isEmpty() && source == null) {
+      volumes.create(volume.volumeName(), bytes, policy);
+    } else if (file(volume).isEmpty() && source != null) {
+      volumes.cloneSnapshot(source.volumeName(), volume.volumeName());
+    }
+    Attr file = file(volume).orElseThrow();
+    if (!policy.isEmpty() && !file.policy().equals(policy)) {
+      var _ = fs.setPolicy(file.inode(), policy);
+    }
+  }
+
+  @Override
+  public void grow(Id volume, long bytes) throws AshlarException {
+    volumes.resize(volume.volumeName(), bytes, false);
+  }
+
+  @Override
+  public void delete(Id volume) throws AshlarException {
+    if (file(volume).isPresent()) {
+      volumes.remove(volume.volumeName());
+    }
+  }
+
+  @Override
+  public void createSnapshot(Id snapshot) throws AshlarException {
+    if (file(snapshot).isEmpty()) {
+      volumes.snapshot(snapshot.volumeName());
+    }
+  }
+
+  @Override
+  public void deleteSnapshot(Id snapshot) throws AshlarException {
+    delete(snapshot);
+  }
+}

@@ -1,0 +1,69 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.client.AshlarFileSystem;
+import java.io.IOException;
+import java.util.OptionalLong;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * What the driver keeps in a cluster. It has no other state.
+ *
+ * @param volumes by the key of a name: the id, the policy and the source, separated by spaces
+ * @param snapshots by the key of a name: the id and the size
+ * @param deleted the ids of volumes whose data stays until their last snapshot is deleted
+ * @param attachments by the id of a block volume: its node
+ * @param formatting the ids of block volumes on which mkfs has started, but may not have ended
+ * @param nodes by the key of a name: that name
+ */
+@NullMarked
+record Cluster(
+    AshlarFileSystem fs,
+    Records volumes,
+    Records snapshots,
+    Records deleted,
+    Records attachments,
+    Records formatting,
+    Records nodes) {
+  Cluster(AshlarFileSystem fs) {
+    this(
+        fs,
+        new Records(fs, "volumes"),
+        new Records(fs, "snapshots"),
+        new Records(fs, "deleted"),
+        new Records(fs, "attachments"),
+        new Records(fs, "formatting"),
+        new Records(fs, "nodes"));
+  }
+
+  BlockStorage blocks() {
+    return new BlockStorage(fs);
+  }
+
+  Storage storage(Id id) {
+    return id.kind() == Id.Kind.BLOCK ? blocks() : new DirectoryStorage(fs);
+  }
+
+  /** Empty if the volume does not exist, or has been deleted. */
+  OptionalLong size(Id volume) throws IOException {
+    return deleted.get(volume.toString()).isPresent()
+        ? OptionalLong.empty()
+        : storage(volume).size(volume);
+  }
+
+  Id existing(String volumeId) throws IOException {
+    Id id = Id.ofVolume(volumeId).orElse(null);
+    if (id == null || size(id).isEmpty()) {
+      throw Refusals.notFound("The volume " + volumeId);
+    }
+    return id;
+  }
+
+  /** Removes the data of a deleted volume, once it has no snapshots. */
+  void collect(Id volume) throws IOException {
+    if (deleted.get(volume.toString()).isPresent() && storage(volume).snapshots(volume).isEmpty()) {
+      storage(volume).delete(volume);
+      formatting.remove(volume.toString());
+      deleted.remove(volume.toString());
+    }
+  }
+}

@@ -1,0 +1,29 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.cli.Program;
+import dev.ashlar.launcher.process.ProgramInfo;
+import dev.ashlar.launcher.process.ShutdownHook;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** The entry point of {@code ashlar csi}, whose class path has gRPC. */
+@NullMarked
+public final class Main {
+  private Main() {}
+
+  /** Runs the driver. */
+  public static void main(String[] arguments) {
+    Program program =
+        new Program(
+            List.of(new Program.Section("Kubernetes", List.of(new CsiCommand()))),
+            dev.ashlar.launcher.Main.initializeProcess(),
+            ProgramInfo.VERSION);
+    int code;
+    try {
+      code = program.run(arguments);
+    } finally {
+      ShutdownHook.uninstall();
+    }
+    System.exit(code);
+  }
+}

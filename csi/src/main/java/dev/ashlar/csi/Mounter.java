@@ -1,0 +1,69 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.csi.v1.RunRequest;
+import dev.ashlar.csi.v1.RunResponse;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Runs the commands that leave processes behind. Volumes fail when those end, so in a container
+ * this is left to a {@link #remote} process that is not restarted with the plugin.
+ */
+@FunctionalInterface
+@NullMarked
+interface Mounter {
+  RunResponse run(RunRequest request) throws IOException, InterruptedException;
+
+  /** Returns the output of an {@code ashlar} command that must succeed. */
+  default String ashlar(String... arguments) throws IOException, InterruptedException {
+    RunResponse result = run(RunRequest.newBuilder().addAllArguments(List.of(arguments)).build());
+    if (result.getExitCode() == ExitCode.USAGE) {
+      throw Refusals.invalid(result.getErrors());
+    }
+    return Programs.checked("ashlar " + arguments[0], result);
+  }
+
+  /**
+   * The commands get a session of their own, so that a signal to the plugin's process group misses
+   * them.
+   *
+   * @param program runs {@code ashlar}, with the cluster and the credentials in its environment
+   */
+  static Mounter local(List<String> program) {
+    return request -> {
+      List<String> arguments = request.getArgumentsList();
+      if (arguments.isEmpty()
+          || !Set.of("volume", "mount", "umount").contains(arguments.getFirst())) {
+        throw Refusals.invalid("The mounter does not run " + arguments);
+      }
+      return Programs.run(
+          Stream.of(List.of("setsid", "--wait"), program, arguments)
+              .flatMap(List::stream)
+              .toList());
+    };
+  }
+
+  static Mounter remote(Path socket) {
+    ManagedChannel channel = RpcServer.connect(socket);
+    return request -> {
+      try {
+        channel.resetConnectBackoff();
+        return ClientCalls.blockingUnaryCall(
+            channel, Rpc.RUN, CallOptions.DEFAULT.withDeadlineAfter(Programs.TIMEOUT), request);
+      } catch (StatusRuntimeException e) {
+        throw e.getStatus()
+            .augmentDescription("The mounter's socket is " + socket)
+            .asRuntimeException();
+      }
+    };
+  }
+}

@@ -1,0 +1,78 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * A table in the cluster. Each record is a symbolic link, so it appears atomically, never changes,
+ * and needs no space on a disk.
+ */
+@NullMarked
+record Records(AshlarFileSystem fs, String table) {
+  static final String ROOT = "/.csi";
+
+  private String directory() {
+    return ROOT + "/" + table;
+  }
+
+  static Optional<Attr> find(AshlarFileSystem fs, String path) throws AshlarException {
+    try {
+      return Optional.of(fs.resolve(path, false).attr());
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  Optional<String> get(String key) throws AshlarException {
+    try {
+      return Optional.of(fs.readlink(fs.resolve(directory() + "/" + key, false).attr().inode()));
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Returns the value that the record has now. */
+  String putIfAbsent(String key, String value) throws AshlarException {
+    try {
+      var _ = fs.symlink(fs.mkdirs(directory(), 0755).inode(), key, value);
+      return value;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS) {
+        throw e;
+      }
+      return get(key).orElseThrow(() -> e);
+    }
+  }
+
+  void remove(String key) throws AshlarException {
+    try {
+      fs.unlink(fs.resolve(directory()).attr().inode(), key);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+    }
+  }
+
+  /** The first keys after one, in their order. */
+  List<String> keys(String after, int limit) throws AshlarException {
+    Attr found = find(fs, directory()).orElse(null);
+    return found == null
+        ? List.of()
+        : fs.readdir(found.inode(), after, limit).entries().stream()
+            .map(MasterReply.Entry::name)
+            .toList();
+  }
+}

@@ -1,0 +1,145 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.csi.v1.CapacityRange;
+import dev.ashlar.csi.v1.CreateVolumeRequest;
+import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.protocol.Policy;
+import io.grpc.Status;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Checks and interprets what a request asks of a volume. */
+@NullMarked
+final class Requirements {
+  static final List<String> FILE_SYSTEMS = List.of("ext4", "xfs");
+  private static final long DEFAULT_BYTES = 1L << 30;
+  private static final long MAX_BLOCK_BYTES = 64L << 40;
+  private static final long SECTOR_BYTES = 512;
+  private static final Set<VolumeCapability.Mode> SHARED =
+      EnumSet.of(
+          VolumeCapability.Mode.MULTI_NODE_READER_ONLY,
+          VolumeCapability.Mode.MULTI_NODE_SINGLE_WRITER,
+          VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER);
+
+  private Requirements() {}
+
+  /** Refuses unknown parameters, except for those that the sidecars add. */
+  static void requireOnly(Map<String, String> parameters, String... known) {
+    for (String name : parameters.keySet()) {
+      if (!List.of(known).contains(name) && !name.startsWith("csi.storage.k8s.io/")) {
+        throw Refusals.invalid(
+            "The parameter '" + name + "' is unknown; the known ones are " + List.of(known));
+      }
+    }
+  }
+
+  /** Empty for the default. */
+  static String policy(Map<String, String> parameters) {
+    requireOnly(parameters, "kind", "policy");
+    String text = parameters.getOrDefault("policy", "");
+    try {
+      return text.isEmpty() ? "" : Policy.parse(text).toString();
+    } catch (IllegalArgumentException e) {
+      throw Status.INVALID_ARGUMENT
+          .withDescription(e.getMessage())
+          .withCause(e)
+          .asRuntimeException();
+    }
+  }
+
+  static Id.Kind kind(CreateVolumeRequest request, @Nullable Id source) {
+    String named = request.getParametersOrDefault("kind", "");
+    boolean shared =
+        request.getVolumeCapabilitiesList().stream()
+            .anyMatch(each -> SHARED.contains(each.getAccessMode().getMode()));
+    Id.Kind kind =
+        !named.isEmpty()
+            ? Id.Kind.parse(named)
+                .orElseThrow(() ->
+                    Refusals.invalid("The kind must be block or directory, not '" + named + "'"))
+            : source != null ? source.kind() : shared ? Id.Kind.DIRECTORY : Id.Kind.BLOCK;
+    if (source != null && source.kind() != kind) {
+      throw Refusals.invalid("A " + kind + " volume cannot be made from " + source);
+    }
+    request.getVolumeCapabilitiesList().forEach(each -> require(kind, each));
+    return kind;
+  }
+
+  static void requireComplete(List<VolumeCapability> capabilities) {
+    if (capabilities.isEmpty()
+        || capabilities.stream()
+            .anyMatch(each ->
+                !(each.hasBlock() || each.hasMount())
+                    || each.getAccessMode().getModeValue() == 0)) {
+      throw Refusals.invalid(
+          "The request lacks a capability with an access type and an access mode");
+    }
+  }
+
+  static void require(Id.Kind kind, VolumeCapability capability) {
+    Optional<String> objection = objection(kind, capability);
+    if (objection.isPresent()) {
+      throw Refusals.invalid(objection.get());
+    }
+  }
+
+  /** A directory ignores the type of file system, which the sidecars may set for all volumes. */
+  static Optional<String> objection(Id.Kind kind, VolumeCapability capability) {
+    String type = capability.getMount().getFsType();
+    if (kind == Id.Kind.DIRECTORY) {
+      return capability.hasBlock()
+          ? Optional.of(
+              "A shared directory is no block device: use the volume mode Filesystem, or ReadWriteOnce")
+          : Optional.empty();
+    }
+    if (SHARED.contains(capability.getAccessMode().getMode())) {
+      return Optional.of(
+          "A block volume serves one node: use ReadWriteOnce, or the kind directory");
+    }
+    return type.isEmpty() || FILE_SYSTEMS.contains(type)
+        ? Optional.empty()
+        : Optional.of("The file system must be one of " + FILE_SYSTEMS + ", not '" + type + "'");
+  }
+
+  static boolean isReadOnly(VolumeCapability capability) {
+    return switch (capability.getAccessMode().getMode()) {
+      case SINGLE_NODE_READER_ONLY, MULTI_NODE_READER_ONLY -> true;
+      default -> false;
+    };
+  }
+
+  /**
+   * The size to give a volume.
+   *
+   * @param floor the size of its source or its present size; 0 for none
+   */
+  static long bytes(Id.Kind kind, CapacityRange range, long floor) {
+    long required = range.getRequiredBytes();
+    long limit = range.getLimitBytes() == 0 ? Long.MAX_VALUE : range.getLimitBytes();
+    if (required < 0 || limit < required) {
+      throw Refusals.invalid("The capacity range from " + required + " to " + limit + " is empty");
+    }
+    long unit = kind == Id.Kind.BLOCK ? SECTOR_BYTES : 1;
+    long max = kind == Id.Kind.BLOCK ? Math.min(limit, MAX_BLOCK_BYTES) : limit;
+    long wanted =
+        required == 0 && floor == 0
+            ? Math.min(DEFAULT_BYTES, max / unit * unit)
+            : Math.max(required, floor);
+    if (wanted == 0 || Math.ceilDiv(wanted, unit) > max / unit) {
+      throw Refusals.of(
+          Status.OUT_OF_RANGE,
+          "The volume needs "
+              + wanted
+              + " bytes in units of "
+              + unit
+              + ", but can have only "
+              + max);
+    }
+    return Math.ceilDiv(wanted, unit) * unit;
+  }
+}

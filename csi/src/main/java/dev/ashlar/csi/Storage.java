@@ -1,0 +1,36 @@
+package dev.ashlar.csi;
+
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Map;
+import java.util.OptionalLong;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** The data of one kind of volume. Every change can be repeated after a crash. */
+@NullMarked
+interface Storage {
+  /** Empty if the volume does not exist. A directory without a quota has 0. */
+  OptionalLong size(Id volume) throws IOException;
+
+  /** The times of a volume's snapshots, by name. Empty if it does not exist. */
+  Map<String, Instant> snapshots(Id volume) throws IOException;
+
+  /**
+   * Creates a volume, which appears only with all of its content. It may still need to {@link
+   * #grow}.
+   *
+   * @param policy empty for the default, or that of the source
+   * @param source a snapshot, or null for an empty volume
+   */
+  void create(Id volume, long bytes, String policy, @Nullable Id source) throws IOException;
+
+  void grow(Id volume, long bytes) throws IOException;
+
+  /** For a volume without snapshots. Also removes what an interrupted creation has left. */
+  void delete(Id volume) throws IOException;
+
+  void createSnapshot(Id snapshot) throws IOException;
+
+  void deleteSnapshot(Id snapshot) throws IOException;
+}

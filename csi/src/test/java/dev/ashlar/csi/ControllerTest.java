@@ -1,0 +1,183 @@
+package dev.ashlar.csi;
+
+import static dev.ashlar.csi.Driver.MIB;
+import static dev.ashlar.csi.Driver.RAW;
+import static dev.ashlar.csi.Driver.SHARED;
+import static dev.ashlar.csi.Driver.fails;
+import static dev.ashlar.csi.Driver.request;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.csi.v1.CapacityRequest;
+import dev.ashlar.csi.v1.ListRequest;
+import dev.ashlar.csi.v1.Volume;
+import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.csi.v1.VolumePage;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.testing.ProcessCluster;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The controller's calls, against a real cluster. */
+class ControllerTest {
+  @TempDir static Path dir;
+  private static ProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static Driver csi;
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new ProcessCluster(dir);
+    fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+    csi = new Driver(cluster, dir.resolve("a"), "--controller");
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    try (ProcessCluster _ = cluster;
+        AshlarFileSystem _ = fs) {
+      csi.close();
+    }
+  }
+
+  @AfterEach
+  void nothingIsLeft() throws IOException {
+    for (String name :
+        List.of(
+            "volumes",
+            "snapshots",
+            "deleted",
+            "attachments",
+            "directories",
+            "unfinished",
+            "../.volumes")) {
+      assertEquals(List.of(), new Records(fs, name).keys("", 10), name);
+    }
+  }
+
+  private static String pathOf(String id) {
+    Id parsed = Id.parse(id).orElseThrow();
+    return parsed.kind() == Id.Kind.BLOCK
+        ? "/.volumes/" + parsed.name()
+        : DirectoryStorage.path(parsed);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "shared"})
+  void aSnapshotOutlivesItsVolume(String kind) throws IOException {
+    VolumeCapability capability = Driver.capability(kind);
+    String id = csi.create("a name/with é " + kind, capability, 8 * MIB, "");
+    String snapshot = csi.snapshot(id, "s");
+    assertEquals(16 * MIB, csi.expand(id, 16 * MIB));
+    assertEquals(16 * MIB, csi.expand(id, MIB));
+    String clone = csi.create("clone", capability, 20 * MIB, id);
+    fails(Status.Code.ALREADY_EXISTS, () -> csi.snapshot(clone, "s"));
+    csi.delete(id);
+    fails(Status.Code.NOT_FOUND, () -> csi.expand(id, 32 * MIB));
+    Volume restored =
+        csi.call(
+                Rpc.CREATE_VOLUME,
+                request("restored", capability, 0, snapshot)
+                    .putParameters("policy", "mirror-2")
+                    .build())
+            .getVolume();
+    assertEquals(8 * MIB, restored.getCapacityBytes());
+    assertEquals("mirror-2", fs.resolve(pathOf(restored.getVolumeId())).attr().policy());
+    List.of(snapshot, clone, restored.getVolumeId()).forEach(csi::delete);
+  }
+
+  @Test
+  void badRequestsAreRefusedAndLeaveNothing() {
+    String id = csi.create("v", RAW, MIB, "");
+    fails(Status.Code.ALREADY_EXISTS, () -> csi.create("v", RAW, 2 * MIB, ""));
+    fails(Status.Code.ALREADY_EXISTS, () -> csi.create("v", SHARED, MIB, ""));
+    fails(Status.Code.INVALID_ARGUMENT, () -> csi.create("w", SHARED, MIB, id));
+    fails(Status.Code.INVALID_ARGUMENT, () -> csi.create("w", Driver.capability("ntfs"), MIB, ""));
+    fails(Status.Code.OUT_OF_RANGE, () -> csi.create("w", RAW, Long.MAX_VALUE, ""));
+    fails(Status.Code.NOT_FOUND, () -> csi.create("w", RAW, MIB, id + "@none"));
+    for (String name : List.of("policy", "kind", "other")) {
+      fails(
+          Status.Code.INVALID_ARGUMENT,
+          () ->
+              csi.call(
+                  Rpc.CREATE_VOLUME, request("w", RAW, MIB, "").putParameters(name, "x").build()));
+    }
+    List.of("directory:..", "block:../.csi", "block:none@none", id).forEach(csi::delete);
+  }
+
+  @Test
+  void aBlockVolumeIsAttachedToOneNode() throws IOException {
+    Cluster records = new Cluster(fs);
+    records.nodes().putIfAbsent("a", "a");
+    records.nodes().putIfAbsent("b", "b");
+    String id = csi.create("v", RAW, MIB, "");
+    fails(Status.Code.NOT_FOUND, () -> csi.attach(id, "unknown", RAW));
+    csi.attach(id, "a", RAW);
+    csi.detach(id, "b");
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.attach(id, "b", RAW));
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    csi.detach(id, "a");
+    csi.attach(id, "b", RAW);
+    csi.detach(id, "");
+    csi.delete(id);
+  }
+
+  @Test
+  void listsComeInPages() {
+    List<String> ids =
+        Stream.of("a", "b", "c").map(name -> csi.create(name, SHARED, MIB, "")).toList();
+    VolumePage first =
+        csi.call(Rpc.LIST_VOLUMES, ListRequest.newBuilder().setMaxEntries(2).build());
+    VolumePage rest =
+        csi.call(
+            Rpc.LIST_VOLUMES,
+            ListRequest.newBuilder().setStartingToken(first.getNextToken()).build());
+    assertEquals(
+        ids,
+        Stream.concat(first.getEntriesList().stream(), rest.getEntriesList().stream())
+            .map(entry -> entry.getVolume().getVolumeId())
+            .toList());
+    assertEquals("", rest.getNextToken());
+    assertTrue(
+        csi.once(Rpc.GET_CAPACITY, CapacityRequest.getDefaultInstance()).getAvailableCapacity()
+            > MIB);
+    ids.forEach(csi::delete);
+  }
+
+  @Test
+  void aCloneThatWasInterruptedStartsOver() throws IOException {
+    String source = csi.create("source", SHARED, MIB, "");
+    long directory = fs.mkdirs(pathOf(source) + "/d", 0750).inode();
+    try (FileWriter file = fs.stage(directory, "f", StageOptions.DEFAULT)) {
+      file.write(UTF_8.encode("text"));
+      fs.link(file.commit().inode(), directory, "link");
+    }
+    new Cluster(fs).volumes().putIfAbsent("copy", "directory:copy-00000001 - " + source);
+    fs.mkdirs("/.csi/unfinished/copy-00000001/half", 0755);
+    fs.snapshots()
+        .create(fs.resolve("/.csi/unfinished/copy-00000001").attr().inode(), "before-clone");
+    csi.killAndRestart();
+    String copy = csi.create("copy", SHARED, MIB, source);
+    csi.delete(source);
+    Attr top = fs.resolve(pathOf(copy)).attr();
+    Attr file = fs.resolve(pathOf(copy) + "/d/link").attr();
+    assertEquals(
+        List.of(1L, 0777, 4L, 2), List.of(top.size(), top.mode(), file.size(), file.links()));
+    csi.delete(copy);
+  }
+}

@@ -1,0 +1,249 @@
+package dev.ashlar.csi;
+
+import static dev.ashlar.csi.Driver.MIB;
+import static dev.ashlar.csi.Driver.RAW;
+import static dev.ashlar.csi.Driver.SHARED;
+import static dev.ashlar.csi.Driver.fails;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.csi.v1.PathRequest;
+import dev.ashlar.csi.v1.PublishRequest;
+import dev.ashlar.csi.v1.StageRequest;
+import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.mount.linux.Libc;
+import dev.ashlar.testing.ProcessCluster;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Two nodes on this machine, with real mounts. The second has a separate mounter. */
+@Tag("extended")
+class NodeTest {
+  /** XFS needs 300 MiB. */
+  private static final long BYTES = 320 * MIB;
+
+  @TempDir static Path dir;
+  private static ProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static Driver a;
+  private static Driver mounter;
+  private static Driver b;
+  private final Deque<Pod> pods = new ArrayDeque<>();
+
+  @BeforeAll
+  static void start() throws IOException {
+    assumeTrue(
+        System.getenv("CI") != null
+            || (Libc.isRoot()
+                && Stream.of("/dev/fuse", "/dev/loop-control", "/sbin/mkfs.xfs")
+                    .allMatch(path -> Files.exists(Path.of(path)))),
+        "needs root, FUSE, loop devices and xfsprogs");
+    cluster = new ProcessCluster(dir);
+    fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+    a = new Driver(cluster, dir.resolve("a"), "--controller", "--node=a");
+    mounter = new Driver(cluster, dir.resolve("m"), "--serve-mounter");
+    b = new Driver(cluster, dir.resolve("b"), "--node=b", "--mounter=" + mounter.endpoint());
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    try (ProcessCluster _ = cluster;
+        AshlarFileSystem _ = fs;
+        Driver _ = a;
+        Driver _ = mounter) {
+      if (b != null) {
+        b.close();
+      }
+    }
+  }
+
+  @AfterEach
+  void stopPods() {
+    pods.forEach(Pod::stop);
+  }
+
+  /** A volume on a node, as the kubelet handles it. */
+  private final class Pod {
+    final Driver node;
+    final String id;
+    final VolumeCapability capability;
+    final Map<String, String> context;
+    final Path staging = Files.createTempDirectory(dir, "staging");
+    final Path target = Path.of(staging + " target");
+
+    Pod(Driver node, String id, VolumeCapability capability) throws IOException {
+      this.node = node;
+      this.id = id;
+      this.capability = capability;
+      context = a.attach(id, node == a ? "a" : "b", capability);
+      pods.push(this);
+    }
+
+    void stage() {
+      node.call(
+          Rpc.NODE_STAGE_VOLUME,
+          StageRequest.newBuilder()
+              .setVolumeId(id)
+              .putAllPublishContext(context)
+              .setStagingTargetPath(staging.toString())
+              .setVolumeCapability(capability)
+              .build());
+    }
+
+    void publish(Path at, boolean readOnly) {
+      node.call(
+          Rpc.NODE_PUBLISH_VOLUME,
+          PublishRequest.newBuilder()
+              .setVolumeId(id)
+              .putAllPublishContext(context)
+              .setStagingTargetPath(staging.toString())
+              .setTargetPath(at.toString())
+              .setVolumeCapability(capability)
+              .setReadonly(readOnly)
+              .build());
+    }
+
+    Pod start() {
+      stage();
+      publish(target, false);
+      return this;
+    }
+
+    PathRequest at(Path path) {
+      return PathRequest.newBuilder().setVolumeId(id).setPath(path.toString()).build();
+    }
+
+    Path file() {
+      return capability.hasBlock() ? target : target.resolve("file");
+    }
+
+    void write(String text) throws IOException {
+      Files.writeString(
+          file(),
+          text,
+          StandardOpenOption.CREATE,
+          StandardOpenOption.WRITE,
+          StandardOpenOption.SYNC);
+    }
+
+    String read() throws IOException {
+      try (InputStream in = Files.newInputStream(file())) {
+        return new String(in.readNBytes(3), UTF_8);
+      }
+    }
+
+    long totalBytes() {
+      return node.once(Rpc.NODE_GET_VOLUME_STATS, at(target)).getUsage(0).getTotal();
+    }
+
+    void unstage() {
+      node.call(Rpc.NODE_UNPUBLISH_VOLUME, at(target));
+      node.call(Rpc.NODE_UNSTAGE_VOLUME, at(staging));
+    }
+
+    void stop() {
+      unstage();
+      a.detach(id, node == a ? "a" : "b");
+      assertFalse(Files.exists(target));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "ext4", "xfs", "shared"})
+  void aVolumeServesThroughARestartGrowsAndIsRestored(String kind) throws IOException {
+    VolumeCapability capability = Driver.capability(kind);
+    Pod pod = new Pod(b, a.create(kind, capability, BYTES, ""), capability).start();
+    a.expand(pod.id, 2 * BYTES); // for a raw device, before its first write
+    try {
+      b.call(Rpc.NODE_EXPAND_VOLUME, pod.at(pod.target));
+    } catch (StatusRuntimeException e) {
+      assertTrue(
+          kind.equals("ext4") && e.getMessage().contains("CAP_SYS_RESOURCE"), e.getMessage());
+      pod.unstage();
+      pod.start();
+    }
+    if (capability.hasBlock()) {
+      try (FileChannel device = FileChannel.open(pod.target)) {
+        assertEquals(512, device.read(ByteBuffer.allocate(512), 2 * BYTES - 512));
+      }
+    }
+    assertEquals(2.0, (double) pod.totalBytes() / BYTES, 0.3);
+    pod.write("old");
+    String snapshot = a.snapshot(pod.id, kind);
+    b.killAndRestart();
+    pod.write("new");
+    fails(Status.Code.ALREADY_EXISTS, () -> pod.publish(pod.target, true));
+    b.call(Rpc.NODE_UNPUBLISH_VOLUME, pod.at(pod.target));
+    pod.publish(pod.target, true);
+    assertEquals("new", pod.read());
+    assertThrows(IOException.class, () -> pod.write("bad"));
+
+    Pod restored =
+        new Pod(a, a.create(kind + "2", capability, 4 * BYTES, snapshot), capability).start();
+    assertEquals("old", restored.read());
+    assertEquals(4.0, (double) restored.totalBytes() / BYTES, 0.4);
+  }
+
+  @Test
+  void aMovedPodGetsItsVolumeAndTheOldNodeIsFenced() throws IOException {
+    Pod old = new Pod(a, a.create("moved", RAW, BYTES, ""), RAW).start();
+    old.write("one");
+    a.killAndRestart();
+    a.detach(old.id, "a");
+    assertThrows(IOException.class, () -> old.write("bad"));
+    fails(Status.Code.FAILED_PRECONDITION, old::stage);
+    Pod moved = new Pod(b, old.id, RAW).start();
+    assertEquals("one", moved.read());
+    old.stop();
+    moved.write("two");
+  }
+
+  @Test
+  void onlyAnUnfinishedFormatIsFormattedOver() throws IOException {
+    Pod raw = new Pod(a, a.create("used", RAW, BYTES, ""), RAW).start();
+    raw.write("one");
+    raw.stop();
+    Pod pod = new Pod(a, raw.id, Driver.capability("ext4"));
+    fails(Status.Code.FAILED_PRECONDITION, pod::stage);
+    new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4");
+    pod.start().write("two");
+    pod.stop();
+    new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4");
+    fails(Status.Code.FAILED_PRECONDITION, new Pod(a, raw.id, Driver.capability("xfs"))::stage);
+    assertEquals("two", new Pod(a, raw.id, Driver.capability("")).start().read());
+  }
+
+  @Test
+  void aSharedDirectoryIsOnBothNodesAndKeepsItsQuota() throws IOException {
+    Pod first = new Pod(a, a.create("both", SHARED, MIB, ""), SHARED).start();
+    Pod second = new Pod(b, first.id, SHARED).start();
+    first.write("one");
+    assertEquals("one", second.read());
+    assertThrows(IOException.class, () -> second.write("x".repeat(2 << 20)));
+  }
+}

@@ -1,0 +1,7 @@
+# Needs the snapshot controller and its resource definitions.
+apiVersion: snapshot.storage.k8s.io/v1
+kind: VolumeSnapshotClass
+metadata:
+  name: ashlar
+driver: csi.ashlar.dev
+deletionPolicy: Delete

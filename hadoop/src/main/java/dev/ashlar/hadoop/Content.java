@@ -1,0 +1,164 @@
+package dev.ashlar.hadoop;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.hadoop.HadoopIllegalArgumentException;
+import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.io.MultipleIOException;
+import org.jspecify.annotations.NullMarked;
+
+/** Changes the content of files, with one writer for each. Thread-safe. */
+@NullMarked
+final class Content implements Closeable {
+  private final AshlarFileSystem fs;
+  private final Names names;
+
+  /** The masters keep only other clients away from a file that is being written. */
+  private final Set<Long> writing = ConcurrentHashMap.newKeySet();
+
+  private final Map<Long, ClusterOutputStream> streams = new ConcurrentHashMap<>();
+
+  Content(AshlarFileSystem fs, Names names) {
+    this.fs = fs;
+    this.names = names;
+  }
+
+  /** An overwritten file is deleted first, as in HDFS: its readers go on, and its writer fails. */
+  ClusterOutputStream create(Path path, long parent, int mode, boolean overwrite)
+      throws IOException {
+    FileHandle file;
+    try {
+      file = fs.create(parent, path.getName(), mode, true, "");
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS
+          || !overwrite
+          || fs.lookup(parent, path.getName()).isDirectory()) {
+        throw e;
+      }
+      var _ = names.delete(path, false);
+      file = fs.create(parent, path.getName(), mode, true, "");
+    }
+    writing.add(file.inode());
+    return stream(path, file);
+  }
+
+  FSDataOutputStream append(Path path, FileSystem.Statistics statistics) throws IOException {
+    FileHandle file = open(path);
+    return new FSDataOutputStream(stream(path, file), statistics, file.size());
+  }
+
+  private ClusterOutputStream stream(Path path, FileHandle file) {
+    long inode = file.inode();
+    ClusterOutputStream stream =
+        new ClusterOutputStream(
+            path,
+            fs,
+            file,
+            () -> {
+              streams.remove(inode);
+              writing.remove(inode);
+            });
+    streams.put(inode, stream);
+    return stream;
+  }
+
+  private FileHandle open(Path path) throws IOException {
+    long inode = names.changeableFile(path).inode();
+    if (!writing.add(inode)) {
+      throw new IOException(path + " is already open for writing: close that stream first");
+    }
+    try {
+      return fs.open(inode, OpenMode.WRITE);
+    } catch (AshlarException e) {
+      writing.remove(inode);
+      throw e;
+    }
+  }
+
+  void truncate(Path path, long size) throws IOException {
+    FileHandle file = open(path);
+    try (file) {
+      if (size < 0 || size > file.size()) {
+        throw new HadoopIllegalArgumentException(
+            "Cannot truncate " + path + " to " + size + " bytes: it has " + file.size());
+      }
+      var _ = fs.truncate(file, size);
+    } finally {
+      writing.remove(file.inode());
+    }
+  }
+
+  /** Clones the sources to the end of the target, and then deletes them. */
+  void concat(Path target, List<Path> sources) throws IOException {
+    List<FileHandle> files = new ArrayList<>();
+    try {
+      if (sources.isEmpty()) {
+        throw new HadoopIllegalArgumentException("There are no files to append to " + target);
+      }
+      files.add(open(target));
+      for (Path source : sources) {
+        long inode = names.changeableFile(source).inode();
+        if (files.stream().anyMatch(file -> file.inode() == inode)) {
+          throw new HadoopIllegalArgumentException(source + " is named twice in a concatenation");
+        }
+        files.add(open(source));
+      }
+      cloneAll(files.getFirst(), files.subList(1, files.size()));
+      for (Path source : sources) {
+        var _ = names.delete(source, false);
+      }
+    } finally {
+      for (FileHandle file : files) {
+        fs.abort(file);
+        writing.remove(file.inode());
+      }
+    }
+  }
+
+  private void cloneAll(FileHandle target, List<FileHandle> sources) throws AshlarException {
+    long size = target.size();
+    try {
+      for (FileHandle source : sources) {
+        if (source.size() > 0) {
+          var _ = fs.cloneRange(source.inode(), 0, target, target.size(), source.size());
+        }
+      }
+    } catch (AshlarException e) {
+      try {
+        var _ = fs.truncate(target, size);
+      } catch (AshlarException second) {
+        e.addSuppressed(second);
+      }
+      throw e;
+    }
+    fs.release(target);
+  }
+
+  /** Closes the streams that are still open, as HDFS does. */
+  @Override
+  public void close() throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    for (ClusterOutputStream stream : streams.values()) {
+      try {
+        stream.close();
+      } catch (IOException e) {
+        failures.add(e);
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw MultipleIOException.createIOException(failures);
+    }
+  }
+}

@@ -1,0 +1,47 @@
+package dev.ashlar.hadoop;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.DelegateToFileSystem;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.RemoteIterator;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** The same file system for {@code FileContext}. */
+@NullMarked
+public final class HadoopAbstractFileSystem extends DelegateToFileSystem {
+  /** Hadoop calls this by reflection. */
+  public HadoopAbstractFileSystem(URI uri, Configuration conf)
+      throws IOException, URISyntaxException {
+    super(uri, HadoopFileSystem.forFileContext(), conf, HadoopFileSystem.SCHEME, false);
+  }
+
+  @Override
+  public void renameInternal(Path source, Path target, boolean overwrite) throws IOException {
+    ((HadoopFileSystem) fsImpl).renameExactly(source, target, overwrite);
+  }
+
+  @Override
+  public void renameInternal(Path source, Path target) throws IOException {
+    renameInternal(source, target, false);
+  }
+
+  @Override
+  public RemoteIterator<FileStatus> listStatusIterator(Path path) throws IOException {
+    return fsImpl.listStatusIterator(path);
+  }
+
+  @Override
+  public Path createSnapshot(Path path, @Nullable String name) throws IOException {
+    return fsImpl.createSnapshot(path, name);
+  }
+
+  @Override
+  public void deleteSnapshot(Path path, String name) throws IOException {
+    fsImpl.deleteSnapshot(path, name);
+  }
+}

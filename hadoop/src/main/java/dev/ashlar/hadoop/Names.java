@@ -1,0 +1,305 @@
+package dev.ashlar.hadoop;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.replication.Trees;
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.apache.hadoop.fs.FileAlreadyExistsException;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.hadoop.fs.ParentNotDirectoryException;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
+import org.apache.hadoop.fs.RemoteIterator;
+import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.util.functional.RemoteIterators;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Finds, lists, renames and deletes by Hadoop's rules. All paths are absolute. Thread-safe. */
+@NullMarked
+final class Names {
+  static final long BLOCK_BYTES = 128 << 20;
+  private static final Logger LOG = LoggerFactory.getLogger(Names.class);
+
+  /** Starts the name of a tree that has been deleted, while it is emptied. */
+  private static final String DELETED = ".ashlar-deleted-";
+
+  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+  private static final int PAGE = 1_000;
+  private static final int MAX_ATTEMPTS = 3;
+
+  private final AshlarFileSystem fs;
+  private final Trees trees;
+  private final VolumeGuard volumes;
+
+  Names(AshlarFileSystem fs) {
+    this.fs = fs;
+    trees = new Trees(fs, RealWorld.INSTANCE);
+    volumes = new VolumeGuard(fs);
+  }
+
+  static String text(Path path) {
+    return path.toUri().getPath();
+  }
+
+  private MasterReply.@Nullable Resolved find(Path path, boolean follow) throws AshlarException {
+    try {
+      return fs.resolve(text(path), follow);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
+        throw e;
+      }
+      return null;
+    }
+  }
+
+  private MasterReply.Resolved existing(Path path, boolean follow) throws IOException {
+    MasterReply.Resolved found = find(path, follow);
+    if (found == null) {
+      throw new FileNotFoundException("File does not exist: " + path);
+    }
+    return found;
+  }
+
+  Attr attr(Path path) throws IOException {
+    return existing(path, true).attr();
+  }
+
+  Attr changeableFile(Path path) throws IOException {
+    MasterReply.Resolved found = existing(path, true);
+    if (found.attr().isDirectory()) {
+      throw new FileNotFoundException("Path is not a file: " + path);
+    }
+    volumes.check(found.parent(), found.name());
+    return found.attr();
+  }
+
+  long parent(Path path) throws IOException {
+    Attr parent = attr(path.getParent());
+    if (!parent.isDirectory()) {
+      throw new ParentNotDirectoryException(path.getParent() + " is not a directory");
+    }
+    return parent.inode();
+  }
+
+  static FileStatus status(Path path, Attr attr) {
+    return new FileStatus(
+        attr.isDirectory() ? 0 : attr.size(),
+        attr.isDirectory(),
+        1,
+        BLOCK_BYTES,
+        TimeUnit.NANOSECONDS.toMillis(attr.modifiedNs()),
+        TimeUnit.NANOSECONDS.toMillis(attr.accessedNs()),
+        new FsPermission((short) (attr.mode() & 01777)),
+        Accounts.USERS.name(attr.uid()),
+        Accounts.GROUPS.name(attr.gid()),
+        path);
+  }
+
+  /** Fetches a page at a time. */
+  RemoteIterator<FileStatus> list(Path path) throws IOException {
+    Attr top = attr(path);
+    if (!top.isDirectory()) {
+      return RemoteIterators.remoteIteratorFromSingleton(status(path, top));
+    }
+    return new RemoteIterator<>() {
+      private final Queue<FileStatus> page = new ArrayDeque<>();
+      private @Nullable String after = "";
+
+      @Override
+      public boolean hasNext() throws IOException {
+        while (page.isEmpty() && after != null) {
+          String from = after;
+          MasterReply.Entries entries = Errors.get(path, () -> fs.readdir(top.inode(), from, PAGE));
+          for (MasterReply.Entry entry : entries.entries()) {
+            Errors.run(path, () -> show(path, top.inode(), entry).ifPresent(page::add));
+          }
+          after = entries.more() ? entries.entries().getLast().name() : null;
+        }
+        return !page.isEmpty();
+      }
+
+      @Override
+      public FileStatus next() throws IOException {
+        var _ = hasNext();
+        return page.remove();
+      }
+    };
+  }
+
+  /** A symbolic link appears as its target, if that exists. */
+  private Optional<FileStatus> show(Path directory, long inode, MasterReply.Entry entry)
+      throws AshlarException {
+    if (isDeleted(entry)) {
+      if (Instant.EPOCH
+          .plusNanos(entry.attr().changedNs())
+          .plus(ABANDONED_AFTER)
+          .isBefore(Instant.now())) {
+        purge(inode, entry.name());
+      }
+      return Optional.empty();
+    }
+    Path path = new Path(directory, new Path(null, null, "./" + entry.name()));
+    return entry.attr().type() == FileType.SYMLINK
+        ? Optional.ofNullable(find(path, true)).map(target -> status(path, target.attr()))
+        : Optional.of(status(path, entry.attr()));
+  }
+
+  private static boolean isDeleted(MasterReply.Entry entry) {
+    return entry.attr().isDirectory() && entry.name().startsWith(DELETED);
+  }
+
+  private void purge(long parent, String name) {
+    try {
+      trees.delete(parent, name);
+    } catch (IOException e) {
+      LOG.warn("Cannot remove {}, which an interrupted delete has left: {}", name, e.getMessage());
+    }
+  }
+
+  /** Returns false where HDFS does. */
+  boolean rename(Path source, Path target) throws IOException {
+    MasterReply.Resolved from = find(source, false);
+    if (from == null || source.isRoot()) {
+      return false;
+    }
+    MasterReply.Resolved existing = find(target, true);
+    Path to =
+        existing != null && existing.attr().isDirectory()
+            ? new Path(target, new Path(null, null, "./" + source.getName()))
+            : target;
+    if (to.equals(source)) {
+      return true;
+    }
+    MasterReply.Resolved parent = find(to.getParent(), true);
+    if (parent == null) {
+      return false;
+    }
+    try {
+      move(from, parent.attr().inode(), to.getName(), false);
+      return true;
+    } catch (AshlarException e) {
+      return switch (e.code()) {
+        case NOT_FOUND, NOT_DIRECTORY, EXISTS, INVALID -> false;
+        default -> throw e;
+      };
+    }
+  }
+
+  /** Renames to exactly this path, and throws instead of returning false. */
+  void renameExactly(Path source, Path target, boolean overwrite) throws IOException {
+    MasterReply.Resolved from = existing(source, false);
+    if (source.isRoot() || target.isRoot()) {
+      throw new IOException("Cannot rename " + source + " to " + target + ": one is the root");
+    }
+    if (source.equals(target)) {
+      throw new FileAlreadyExistsException("The source and the target are both " + source);
+    }
+    move(from, parent(target), target.getName(), overwrite);
+  }
+
+  private void move(MasterReply.Resolved from, long parent, String name, boolean overwrite)
+      throws AshlarException {
+    volumes.check(from.parent(), from.name());
+    volumes.check(parent, name);
+    fs.rename(from.parent(), from.name(), parent, name, !overwrite, false);
+  }
+
+  /** A tree disappears in one step, by getting a hidden name. */
+  boolean delete(Path path, boolean recursive) throws IOException {
+    MasterReply.Resolved found = find(path, false);
+    if (found == null) {
+      return false;
+    }
+    boolean directory = found.attr().isDirectory();
+    if (directory && !recursive && list(path).hasNext()) {
+      throw new PathIsNotEmptyDirectoryException(path.toString());
+    }
+    if (path.isRoot()) {
+      return false;
+    }
+    volumes.check(found.parent(), found.name());
+    try {
+      if (!directory) {
+        fs.unlink(found.parent(), found.name());
+      } else if (recursive && found.attr().size() > 0) {
+        deleteTree(found);
+      } else {
+        deleteEmpty(found, recursive);
+      }
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.NOT_EMPTY && recursive) {
+        throw new IOException(path + ": " + e.getMessage(), e);
+      }
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private void deleteEmpty(MasterReply.Resolved directory, boolean recursive) throws IOException {
+    long inode = directory.attr().inode();
+    if (directory.attr().size() > 0) {
+      fs.readdir(inode, "", PAGE).entries().stream()
+          .filter(Names::isDeleted)
+          .forEach(entry -> purge(inode, entry.name()));
+    }
+    try {
+      fs.rmdir(directory.parent(), directory.name());
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_EMPTY || !recursive) {
+        throw e;
+      }
+      deleteTree(directory);
+    }
+  }
+
+  /** If the tree cannot be emptied, the rest of it gets its name back. */
+  private void deleteTree(MasterReply.Resolved top) throws IOException {
+    trees.requireNoSnapshots(top.attr().inode());
+    String hidden = DELETED + UUID.randomUUID();
+    fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
+    for (int attempt = 1; ; attempt++) {
+      try {
+        trees.delete(top.parent(), hidden);
+        return;
+      } catch (AshlarException e) {
+        // Others may be deleting a tree above this one, or finishing a change that began earlier.
+        boolean raced = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_EMPTY;
+        if (!raced) {
+          restoreName(top, hidden, e);
+          throw e;
+        }
+        if (attempt == MAX_ATTEMPTS) {
+          return; // the tree is out of sight, and a later listing removes the rest
+        }
+      }
+    }
+  }
+
+  private void restoreName(MasterReply.Resolved top, String hidden, AshlarException failure) {
+    try {
+      fs.rename(top.parent(), hidden, top.parent(), top.name(), true, false);
+    } catch (AshlarException e) {
+      failure.addSuppressed(e);
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/** Ashlar as a Hadoop file system. */
+@NullMarked
+package dev.ashlar.hadoop;
+
+import org.jspecify.annotations.NullMarked;

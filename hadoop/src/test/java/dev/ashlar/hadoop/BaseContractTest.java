@@ -1,0 +1,14 @@
+package dev.ashlar.hadoop;
+
+import java.io.IOException;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.FileSystemContractBaseTest;
+import org.junit.jupiter.api.BeforeEach;
+
+class BaseContractTest extends FileSystemContractBaseTest {
+  @BeforeEach
+  void connect() throws IOException {
+    fs = FileSystem.get(Contract.ROOT, new Configuration());
+  }
+}

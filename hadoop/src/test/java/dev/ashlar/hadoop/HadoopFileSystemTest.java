@@ -1,0 +1,166 @@
+package dev.ashlar.hadoop;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.ClusterStorageCapacityExceededException;
+import org.apache.hadoop.fs.ContentSummary;
+import org.apache.hadoop.fs.FSDataInputStream;
+import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.security.AccessControlException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+
+/** What Hadoop's suites leave out. */
+class HadoopFileSystemTest {
+  private FileSystem fs;
+  private AshlarFileSystem cluster;
+  private Path dir;
+
+  @BeforeEach
+  void connect(TestInfo test) throws IOException {
+    fs = FileSystem.newInstance(Contract.ROOT, new Configuration());
+    cluster = AshlarFileSystem.connect(ClientConfig.of(Contract.CLUSTER.address()));
+    dir = fs.makeQualified(new Path("/" + test.getTestMethod().orElseThrow().getName()));
+    fs.mkdirs(dir);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    fs.delete(dir, true);
+    fs.close();
+    cluster.close();
+  }
+
+  private Path write(String name, String text) throws IOException {
+    Path path = new Path(dir, name);
+    try (OutputStream out = fs.create(path)) {
+      out.write(text.getBytes(UTF_8));
+    }
+    return path;
+  }
+
+  private String read(Path path) throws IOException {
+    try (InputStream in = fs.open(path)) {
+      return new String(in.readAllBytes(), UTF_8);
+    }
+  }
+
+  @Test
+  void readsOfEverySizeAndKindAgree() throws IOException {
+    Random random = new Random(1);
+    byte[] data = new byte[3 << 20];
+    random.nextBytes(data);
+    Path path = new Path(dir, "f");
+    try (OutputStream out = fs.create(path)) {
+      for (int at = 0, step; at < data.length; at += step) {
+        step = Math.min(data.length - at, random.nextInt(1 << random.nextInt(19)));
+        out.write(data, at, step);
+      }
+    }
+    long before = FileSystem.getGlobalStorageStatistics().get("ashlar").getLong("bytesRead");
+    long total = 0;
+    try (FSDataInputStream in = fs.open(path)) {
+      for (int i = 0; i < 500; i++) {
+        if (random.nextInt(4) == 0) {
+          in.seek(random.nextInt(data.length));
+        }
+        int at = (int) in.getPos();
+        byte[] got = in.readNBytes(random.nextInt(1 << random.nextInt(18)));
+        assertArrayEquals(Arrays.copyOfRange(data, at, at + got.length), got);
+        total += got.length;
+      }
+    }
+    assertEquals(
+        total, FileSystem.getGlobalStorageStatistics().get("ashlar").getLong("bytesRead") - before);
+  }
+
+  @Test
+  void aSnapshotKeepsItsFilesAndProtectsItsDirectory() throws IOException {
+    Path file = write("a/f", "old text");
+    Path snapshot = fs.createSnapshot(file.getParent(), "s");
+    assertTrue(fs.truncate(file, 3));
+    assertThrows(IllegalArgumentException.class, () -> fs.truncate(file, 4));
+    assertThrows(IOException.class, () -> fs.delete(dir, true));
+    assertEquals(List.of("old", "old text"), List.of(read(file), read(new Path(snapshot, "f"))));
+    assertThrows(AccessControlException.class, () -> fs.delete(new Path(snapshot, "f"), false));
+    fs.deleteSnapshot(file.getParent(), "s");
+  }
+
+  @Test
+  void aSummaryHasTheTotalsAndTheQuota() throws IOException {
+    write("a/b/f", "12345");
+    write("g", "678");
+    cluster.quotas().set(cluster.resolve(Names.text(dir)).attr().inode(), 100, 0);
+    ContentSummary sum = fs.getContentSummary(dir);
+    assertEquals(
+        List.of(8L, 2L, 3L, 100L),
+        List.of(sum.getLength(), sum.getFileCount(), sum.getDirectoryCount(), sum.getSpaceQuota()));
+    assertThrows(ClusterStorageCapacityExceededException.class, () -> write("h", "x".repeat(200)));
+  }
+
+  @Test
+  void aFileHasOneWriterAndShowsWhatWasFlushed() throws IOException {
+    Path path = write("log", "a");
+    try (FSDataOutputStream out = fs.append(path);
+        FileSystem other = FileSystem.newInstance(Contract.ROOT, new Configuration())) {
+      out.write('b');
+      out.hflush();
+      assertEquals(2, other.getFileStatus(path).getLen());
+      assertThrows(IOException.class, () -> fs.append(path));
+      assertThrows(IOException.class, () -> other.append(path));
+      out.write('c');
+    }
+    fs.concat(path, new Path[] {write("x", "d"), write("y", ""), write("z", "e")});
+    assertEquals("abcde", read(path));
+    assertEquals(1, fs.listStatus(dir).length);
+  }
+
+  @Test
+  void whatAnInterruptedDeleteLeavesIsHiddenAndGoesWithItsParent() throws IOException {
+    cluster.mkdirs(Names.text(dir) + "/.ashlar-deleted-1/rest", 0755);
+    assertEquals(0, fs.listStatus(dir).length);
+    assertTrue(fs.delete(dir, false));
+  }
+
+  @Test
+  void ownersHaveTheNamesOfThisHostOrNumbers() throws IOException {
+    Path path = write("f", "");
+    assertEquals(System.getProperty("user.name"), fs.getFileStatus(path).getOwner());
+    fs.setOwner(path, "root", "54321");
+    assertEquals(0, cluster.resolve(Names.text(path)).attr().uid());
+    assertEquals("54321", fs.getFileStatus(path).getGroup());
+    assertThrows(IOException.class, () -> fs.setOwner(path, "no such; user", null));
+  }
+
+  @Test
+  void namesFromAMountAreListed() throws IOException {
+    long inode = cluster.resolve(Names.text(dir)).attr().inode();
+    cluster.mknod(inode, "a:b %41", 0644, "");
+    cluster.symlink(inode, "link", "a:b %41");
+    cluster.symlink(inode, "lost", "nowhere");
+    FileStatus[] listed = fs.listStatus(dir);
+    assertEquals(
+        List.of("a:b %41", "link"),
+        Stream.of(listed).map(each -> each.getPath().getName()).toList());
+    assertEquals("", read(listed[0].getPath()));
+  }
+}

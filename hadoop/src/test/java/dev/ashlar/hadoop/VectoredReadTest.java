@@ -1,0 +1,16 @@
+package dev.ashlar.hadoop;
+
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.contract.AbstractContractVectoredReadTest;
+import org.apache.hadoop.fs.contract.AbstractFSContract;
+
+class VectoredReadTest extends AbstractContractVectoredReadTest {
+  VectoredReadTest(String bufferType) {
+    super(bufferType);
+  }
+
+  @Override
+  protected AbstractFSContract createContract(Configuration conf) {
+    return new Contract(conf);
+  }
+}
