@@ -16,7 +16,7 @@
     <plugin><artifactId>maven-shade-plugin</artifactId><executions><execution>
       <phase>package</phase><goals><goal>shade</goal></goals><configuration>
         <outputFile>${project.build.directory}/ashlar-hadoop.jar</outputFile>
-        <artifactSet><includes><include>dev.ashlar:*</include><include>io.netty:*</include></includes></artifactSet>
+        <artifactSet><includes><include>dev.ashlar:*</include><include>io.netty:*</include><include>org.jspecify:*</include></includes></artifactSet>
         <filters><filter><artifact>*:*</artifact><excludes>
           <exclude>dev/ashlar/cli/**</exclude><exclude>dev/ashlar/client/nio/**</exclude>
           <exclude>META-INF/services/java.*</exclude><exclude>META-INF/services/reactor.*</exclude>

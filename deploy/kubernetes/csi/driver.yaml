@@ -19,6 +19,7 @@ kind: Deployment
 metadata: {name: ashlar-csi-controller, namespace: ashlar}
 spec:
   replicas: 1
+  strategy: {type: Recreate}
   selector:
     matchLabels: {app: ashlar-csi, role: controller}
   template:

@@ -123,14 +123,18 @@ public final class Restorer {
     }
     for (Snapshot snapshot : all) {
       if (removed.contains(snapshot.directory())) {
-        throw new AshlarException(
-            ErrorCode.NOT_EMPTY,
-            snapshot.path()
-                + " would be removed, but has the snapshot '"
-                + snapshot.name()
-                + "': remove its snapshots first");
+        throw wouldRemove(snapshot);
       }
     }
+  }
+
+  static AshlarException wouldRemove(Snapshot snapshot) {
+    return new AshlarException(
+        ErrorCode.NOT_EMPTY,
+        snapshot.path()
+            + " would be removed, but has the snapshot '"
+            + snapshot.name()
+            + "': remove its snapshots first");
   }
 
   /** The entries of the longest start of a path that exists. It follows no link. */

@@ -3,12 +3,15 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
 /** Deletes and clones whole trees. Neither is atomic. */
@@ -16,8 +19,30 @@ import org.jspecify.annotations.NullMarked;
 public record Trees(AshlarFileSystem fs, World world) {
   /** Fails with NOT_EMPTY if a directory of the tree has a snapshot. */
   public void requireNoSnapshots(long directory) throws AshlarException {
-    if (fs.featureLevel() >= FeatureLevel.STEPWISE) {
+    if (fs.featureLevel() < FeatureLevel.STEPWISE) {
+      return;
+    }
+    try {
       Restorer.requireNoSnapshots(fs, directory, 0);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      requireNoVisibleSnapshots(directory);
+    }
+  }
+
+  /** For credentials with a uid, which may not search a tree for inodes. */
+  private void requireNoVisibleSnapshots(long directory) throws AshlarException {
+    Set<Long> outside = new HashSet<>(Set.of(Attr.ROOT));
+    for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
+      long at = snapshot.directory();
+      while (at != directory && outside.add(at)) {
+        at = fs.lookup(at, "..").inode();
+      }
+      if (at == directory) {
+        throw Restorer.wouldRemove(snapshot);
+      }
     }
   }
 

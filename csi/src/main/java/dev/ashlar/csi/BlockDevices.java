@@ -11,12 +11,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.NullMarked;
 
 /** The mapped volumes of this node, and their file systems. */
 @NullMarked
 record BlockDevices(Cluster cluster, Mounter mounter) {
   private static final int BLKID_FOUND_NOTHING = 2;
+  private static final Pattern STALE =
+      Pattern.compile("shows an earlier state|The earlier mapping");
   private static final int XFS_IN_PROGRESS = 126;
   private static final int CAP_SYS_RESOURCE = 24;
   private static final int E2FSCK_CORRECTED = 1;
@@ -31,16 +34,31 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
         : mounter.ashlar("volume", "map", id.name());
   }
 
+  /** Whether the mapping's processes are gone, or serve a volume that has changed since. */
+  static boolean isStale(IOException failureOfMap) {
+    return STALE.matcher(String.valueOf(failureOfMap.getMessage())).find();
+  }
+
+  /** The columns of {@code volume mapped}: name, device, mode and state. */
+  private List<String[]> mappings(Id id) throws IOException, InterruptedException {
+    return mounter
+        .ashlar("volume", "mapped")
+        .lines()
+        .skip(1)
+        .map(line -> line.split(" +", 5))
+        .filter(columns -> columns[0].equals(id.name()))
+        .toList();
+  }
+
+  boolean isServed(Id id) throws IOException, InterruptedException {
+    return mappings(id).stream()
+        .anyMatch(columns -> columns[2].equals("rw") && !columns[3].equals("stopped"));
+  }
+
   void unmap(Id id) throws IOException, InterruptedException {
-    List<String> lines = mounter.ashlar("volume", "mapped").lines().skip(1).toList();
-    List<String> devices =
-        lines.stream()
-            .map(line -> line.split(" +", 3))
-            .filter(columns -> columns[0].equals(id.name()))
-            .map(columns -> columns[1].startsWith("/") ? columns[1] : id.name())
-            .toList();
-    for (String device : devices) {
-      var _ = mounter.ashlar("volume", "unmap", device);
+    for (String[] columns : mappings(id)) {
+      var _ =
+          mounter.ashlar("volume", "unmap", columns[1].startsWith("/") ? columns[1] : id.name());
     }
   }
 

@@ -85,4 +85,12 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   public void deleteSnapshot(Id snapshot) throws AshlarException {
     delete(snapshot);
   }
+
+  @Override
+  public void unschedule(Id volume) throws AshlarException {
+    if (fs.snapshots().schedules().stream()
+        .anyMatch(schedule -> schedule.volume().equals(volume.name()))) {
+      volumes.schedule(volume.volumeName(), Duration.ZERO, 0);
+    }
+  }
 }

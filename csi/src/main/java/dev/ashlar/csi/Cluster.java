@@ -2,6 +2,7 @@ package dev.ashlar.csi;
 
 import dev.ashlar.client.AshlarFileSystem;
 import java.io.IOException;
+import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.NullMarked;
 
@@ -24,6 +25,8 @@ record Cluster(
     Records attachments,
     Records formatting,
     Records nodes) {
+  private static final int PAGE = 500;
+
   Cluster(AshlarFileSystem fs) {
     this(
         fs,
@@ -64,6 +67,17 @@ record Cluster(
       storage(volume).delete(volume);
       formatting.remove(volume.toString());
       deleted.remove(volume.toString());
+    }
+  }
+
+  /** For the volumes whose last snapshot was removed outside of the driver. */
+  void collectAll() throws IOException {
+    for (List<String> keys = deleted.keys("", PAGE);
+        !keys.isEmpty();
+        keys = deleted.keys(keys.getLast(), PAGE)) {
+      for (String key : keys) {
+        collect(Id.parse(key).orElseThrow());
+      }
     }
   }
 }

@@ -19,6 +19,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.NullMarked;
@@ -107,6 +109,9 @@ final class CsiCommand implements CliCommand {
           var _ = own.announce();
         }
         Plugin.register(server, cluster, in.has("controller"), own);
+        if (in.has("controller")) {
+          Thread.ofVirtual().name("csi-collector").start(() -> collectRegularly(cluster));
+        }
       }
       server.start(socket);
       LOG.info("Serving at {}{}", SCHEME, socket);
@@ -118,6 +123,17 @@ final class CsiCommand implements CliCommand {
       });
     }
     return ExitCode.GOOD;
+  }
+
+  private static void collectRegularly(Cluster cluster) {
+    while (true) {
+      try {
+        cluster.collectAll();
+      } catch (IOException e) {
+        LOG.warn("Cannot remove the data of a deleted volume, will retry: {}", e.getMessage());
+      }
+      LockSupport.parkNanos(TimeUnit.HOURS.toNanos(1));
+    }
   }
 
   private static Path socket(Invocation in, String option) throws UsageException {

@@ -6,6 +6,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import java.io.IOException;
@@ -116,6 +117,15 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   public void deleteSnapshot(Id snapshot) throws AshlarException {
     if (snapshots(snapshot.volume()).containsKey(snapshot.snapshot())) {
       fs.snapshots().delete(inode(snapshot), snapshot.snapshot());
+    }
+  }
+
+  @Override
+  public void unschedule(Id volume) throws AshlarException {
+    for (TreeReply.Schedule schedule : fs.snapshots().schedules()) {
+      if (schedule.path().equals(path(volume))) {
+        fs.snapshots().schedule(new TreeCommand.SetSchedule(schedule.directory(), "", 0, 0));
+      }
     }
   }
 }

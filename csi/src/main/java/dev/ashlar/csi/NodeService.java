@@ -17,7 +17,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -81,32 +80,22 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     if (KernelMount.at(staging).filter(mount -> !mount.isDead()).isPresent()) {
       return;
     }
-    List<String> flags =
-        capability.getMount().getMountFlagsList().stream()
-            .flatMap(flag -> Stream.of(flag.split(",", -1)))
-            .toList();
-    List<String> arguments =
-        new ArrayList<>(
-            List.of(
-                "mount",
-                staging.toString(),
-                "--path=" + DirectoryStorage.path(id),
-                "--allow-other",
-                "--io-timeout=10m"));
-    arguments.add(
-        Stream.concat(
-                Stream.of(Requirements.isReadOnly(capability) ? "ro" : "rw"),
-                flags.stream().filter(flag -> !flag.equals("writeback")))
-            .collect(Collectors.joining(",", "--options=", "")));
-    if (flags.contains("writeback")) {
-      arguments.add("--writeback");
-    }
-    var _ = mounter.ashlar(arguments.toArray(String[]::new));
+    List<String> options =
+        new ArrayList<>(List.of(Requirements.isReadOnly(capability) ? "ro" : "rw"));
+    options.addAll(capability.getMount().getMountFlagsList());
+    var _ =
+        mounter.ashlar(
+            "mount",
+            staging.toString(),
+            "--path=" + DirectoryStorage.path(id),
+            "--allow-other",
+            "--io-timeout=10m",
+            "--options=" + String.join(",", options));
   }
 
   private void stageBlock(Id id, Path staging, VolumeCapability capability, boolean attached)
       throws IOException, InterruptedException {
-    String device = map(id, Requirements.isReadOnly(capability), attached);
+    String device = mapAnewIfStale(id, Requirements.isReadOnly(capability), attached, staging);
     if (capability.hasBlock()) {
       cluster.formatting().remove(id.toString()); // from now on the content is the user's
       return;
@@ -120,6 +109,21 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     }
     if (!isReadOnly(staging)) { // the volume may be larger than the snapshot that it came from
       var _ = BlockDevices.growFileSystem(device, mount);
+    }
+  }
+
+  /** Fails until the pods that still have the failed device are gone. */
+  private String mapAnewIfStale(Id id, boolean readOnly, boolean attached, Path staging)
+      throws IOException, InterruptedException {
+    try {
+      return map(id, readOnly, attached);
+    } catch (IOException e) {
+      if (!BlockDevices.isStale(e)) {
+        throw e;
+      }
+      unmount(staging);
+      devices().unmap(id);
+      return map(id, readOnly, attached);
     }
   }
 
@@ -180,12 +184,15 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     Id id = cluster.existing(request.getVolumeId());
     Requirements.require(id.kind(), capability);
     boolean readOnly = request.getReadonly() || Requirements.isReadOnly(capability);
+    boolean attached = request.containsPublishContext(AttachmentService.NODE);
     Path source = staging;
     if (capability.hasBlock()) { // a read-only mount does not protect a device
-      source = Path.of(map(id, readOnly, request.containsPublishContext(AttachmentService.NODE)));
-    } else if (KernelMount.at(staging).isEmpty()) {
+      source = Path.of(mapAnewIfStale(id, readOnly, attached, staging));
+    } else if (KernelMount.at(staging).isEmpty() && !attached) {
       throw Refusals.of(Status.FAILED_PRECONDITION, id + " is not staged at " + staging);
-    } else if (id.kind() == Id.Kind.DIRECTORY) {
+    } else if (id.kind() == Id.Kind.BLOCK) { // the kubelet does not stage again after a failure
+      stageBlock(id, staging, capability, attached);
+    } else {
       stageDirectory(id, staging, capability);
       if (KernelMount.at(target).filter(KernelMount::isDead).isPresent()) {
         unmount(target);
@@ -253,6 +260,9 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     Id id = cluster.existing(request.getVolumeId());
     long bytes = cluster.size(id).orElse(0);
     if (id.kind() == Id.Kind.BLOCK) {
+      if (!devices().isServed(id)) {
+        throw Refusals.of(Status.FAILED_PRECONDITION, id + " is not mapped for writing on " + node);
+      }
       String device = map(id, false, false);
       if (Files.isDirectory(mount.target()) && !BlockDevices.growFileSystem(device, mount)) {
         throw Refusals.of(

@@ -18,14 +18,11 @@ final class Plugin {
   private static final int CONTROLLER_SERVICE = 1;
   private static final int ONLINE_EXPANSION = 1;
 
-  /**
-   * Volumes, attachment, their list, capacity, snapshots, their list, cloning, expansion, and the
-   * newer access modes.
-   */
-  private static final int[] CONTROLLER_CALLS = {1, 2, 3, 4, 5, 6, 7, 9, 13};
+  /** Volumes, attachment, their list, capacity, snapshots, their list, cloning and expansion. */
+  private static final int[] CONTROLLER_CALLS = {1, 2, 3, 4, 5, 6, 7, 9};
 
-  /** Staging, statistics, expansion, and the newer access modes. */
-  private static final int[] NODE_CALLS = {1, 2, 3, 5};
+  /** Staging, statistics and expansion. Kubernetes enforces ReadWriteOncePod itself. */
+  private static final int[] NODE_CALLS = {1, 2, 3};
 
   private Plugin() {}
 

@@ -31,6 +31,14 @@ final class Refusals {
     return value;
   }
 
+  /** Whether a caller may assume that the call has left nothing behind. */
+  static boolean isFinal(Exception failure) {
+    return switch (statusOf(failure).getCode()) {
+      case UNAVAILABLE, ABORTED, DEADLINE_EXCEEDED -> false;
+      default -> true;
+    };
+  }
+
   static Status statusOf(Exception failure) {
     if (failure instanceof StatusRuntimeException known) {
       return known.getStatus();

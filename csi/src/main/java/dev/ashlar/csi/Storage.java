@@ -30,6 +30,9 @@ interface Storage {
   /** For a volume without snapshots. Also removes what an interrupted creation has left. */
   void delete(Id volume) throws IOException;
 
+  /** Ends the snapshot schedule that an administrator may have set. */
+  void unschedule(Id volume) throws IOException;
+
   void createSnapshot(Id snapshot) throws IOException;
 
   void deleteSnapshot(Id snapshot) throws IOException;

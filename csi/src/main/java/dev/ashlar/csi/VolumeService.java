@@ -36,6 +36,9 @@ record VolumeService(Cluster cluster) {
   /** Stands for an absent field of a record. */
   private static final String NONE = "-";
 
+  /** Starts the name of the snapshot through which a volume is cloned. No key starts so. */
+  private static final String FOR_CLONE = "_for-";
+
   void register(RpcServer server) {
     server.add(Rpc.CREATE_VOLUME, request -> "the name " + request.getName(), this::create);
     server.add(Rpc.DELETE_VOLUME, DeleteRequest::getId, this::delete);
@@ -68,12 +71,28 @@ record VolumeService(Cluster cluster) {
     if (id.kind() != kind || !record.equals(id + settings)) {
       throw exists(request, "another kind, policy or source");
     }
-    long bytes = provision(id, request, policy, source);
+    long bytes;
+    try {
+      bytes = provision(id, request, policy, source);
+    } catch (IOException | StatusRuntimeException e) {
+      if (Refusals.isFinal(e) && cluster.size(id).isEmpty()) { // nobody will call again
+        abandon(id, source);
+      }
+      throw e;
+    }
     Volume.Builder volume = Volume.newBuilder().setVolumeId(id.toString()).setCapacityBytes(bytes);
     return VolumeResponse.newBuilder()
         .setVolume(
             source == null ? volume : volume.setContentSource(request.getVolumeContentSource()))
         .build();
+  }
+
+  private void abandon(Id id, @Nullable Id source) throws IOException {
+    cluster.storage(id).delete(id);
+    if (source != null) {
+      cluster.storage(id).deleteSnapshot(source.at(FOR_CLONE + id.name()));
+    }
+    cluster.volumes().remove(id.key());
   }
 
   private static StatusRuntimeException exists(CreateVolumeRequest request, String difference) {
@@ -110,7 +129,7 @@ record VolumeService(Cluster cluster) {
     Storage storage = cluster.storage(id);
     CapacityRange range = request.getCapacityRange();
     Id temporary =
-        source != null && source.snapshot().isEmpty() ? source.at("for-" + id.name()) : null;
+        source != null && source.snapshot().isEmpty() ? source.at(FOR_CLONE + id.name()) : null;
     OptionalLong present = storage.size(id);
     if (present.isPresent()
         && ((range.getLimitBytes() > 0 && present.getAsLong() > range.getLimitBytes())
@@ -127,7 +146,6 @@ record VolumeService(Cluster cluster) {
     storage.create(id, bytes, policy, temporary == null ? source : temporary);
     if (temporary != null) {
       storage.deleteSnapshot(temporary);
-      cluster.collect(temporary.volume());
     }
     return growTo(id, bytes);
   }
@@ -147,6 +165,13 @@ record VolumeService(Cluster cluster) {
       var _ = cluster.deleted().putIfAbsent(id.toString(), NONE);
       if (cluster.volumes().get(id.key()).filter(record -> idOf(record).equals(id)).isPresent()) {
         cluster.volumes().remove(id.key());
+      }
+      Storage storage = cluster.storage(id);
+      storage.unschedule(id);
+      for (String snapshot : storage.snapshots(id).keySet()) {
+        if (snapshot.startsWith(FOR_CLONE)) {
+          storage.deleteSnapshot(id.at(snapshot));
+        }
       }
       cluster.collect(id);
     }

@@ -19,6 +19,7 @@ import dev.ashlar.csi.v1.Volume;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
 import io.grpc.Status;
 import java.io.IOException;
@@ -135,6 +136,25 @@ class ControllerTest {
     csi.attach(id, "b", RAW);
     csi.detach(id, "");
     csi.delete(id);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "shared"})
+  void neitherAnAbandonedCloneNorAScheduleKeepsADeletedVolume(String kind) throws IOException {
+    Id id = Id.parse(csi.create("v", Driver.capability(kind), MIB, "")).orElseThrow();
+    new Cluster(fs).storage(id).createSnapshot(id.at("_for-clone"));
+    boolean block = id.kind() == Id.Kind.BLOCK;
+    long directory = fs.resolve(block ? "/.volumes" : DirectoryStorage.path(id)).attr().inode();
+    fs.snapshots()
+        .schedule(new TreeCommand.SetSchedule(directory, block ? id.name() : "", 86_400_000, 1));
+    Storage storage = new Cluster(fs).storage(id);
+    csi.delete(id.toString());
+    assertEquals(List.of(), fs.snapshots().schedules());
+    for (String name : storage.snapshots(id).keySet()) { // the schedule may have taken its first
+      assertTrue(name.startsWith("auto"), name);
+      storage.deleteSnapshot(id.at(name));
+    }
+    new Cluster(fs).collectAll();
   }
 
   @Test

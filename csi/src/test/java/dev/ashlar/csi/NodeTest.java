@@ -17,6 +17,7 @@ import dev.ashlar.csi.v1.PathRequest;
 import dev.ashlar.csi.v1.PublishRequest;
 import dev.ashlar.csi.v1.StageRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.launcher.process.PidFile;
 import dev.ashlar.mount.linux.Libc;
 import dev.ashlar.testing.ProcessCluster;
 import io.grpc.Status;
@@ -29,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -221,6 +223,31 @@ class NodeTest {
     assertEquals("one", moved.read());
     old.stop();
     moved.write("two");
+  }
+
+  @Test
+  void aNewPodGetsAVolumeWhoseProcessesHaveDied() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("died", ext4, BYTES, ""), ext4).start();
+    pod.write("one");
+    try (Stream<Path> files = Files.walk(dir.resolve("a/m"), 2)) {
+      for (Path file :
+          files
+              .filter(path -> path.toString().endsWith(".pid"))
+              .sorted(Comparator.reverseOrder())
+              .toList()) {
+        new PidFile(file)
+            .process()
+            .ifPresent(process -> {
+              process.destroyForcibly();
+              process.onExit().join();
+            });
+      }
+    }
+    a.call(Rpc.NODE_UNPUBLISH_VOLUME, pod.at(pod.target));
+    pod.publish(pod.target, false);
+    assertEquals("one", pod.read());
+    pod.write("two");
   }
 
   @Test

@@ -3,6 +3,8 @@ package dev.ashlar.hadoop;
 import com.sun.security.auth.module.UnixSystem;
 import dev.ashlar.client.Owner;
 import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,9 +18,13 @@ final class Accounts {
   static final Accounts GROUPS = new Accounts("group");
   private static final int MAX_CACHED = 10_000;
   private static final long TIMEOUT_MS = 10_000;
+  private static final Duration LIFETIME = Duration.ofMinutes(5);
+  private static final int NOT_FOUND = 2;
+
+  private record Cached(List<String> fields, long untilNs) {}
 
   private final String database;
-  private final Map<String, List<String>> cache = new ConcurrentHashMap<>();
+  private final Map<String, Cached> cache = new ConcurrentHashMap<>();
 
   private Accounts(String database) {
     this.database = database;
@@ -58,26 +64,29 @@ final class Accounts {
 
   /** The fields of a line of the database; none if there is no such line. */
   private List<String> entry(String key) {
-    List<String> known = cache.get(key);
-    if (known != null) {
-      return known;
+    Cached known = cache.get(key);
+    if (known != null && known.untilNs - System.nanoTime() > 0) {
+      return known.fields;
     }
     Shell.ShellCommandExecutor getent =
         new Shell.ShellCommandExecutor(
             new String[] {"getent", database, "--", key}, null, null, TIMEOUT_MS);
-    List<String> entry = List.of();
+    List<String> fields = List.of();
     try {
       getent.execute();
-      entry = List.of(getent.getOutput().strip().split(":", -1));
+      fields = List.of(getent.getOutput().strip().split(":", -1));
+    } catch (InterruptedIOException e) {
+      Thread.currentThread().interrupt();
+      return fields;
     } catch (IOException e) {
-      if (getent.isTimedOut()) {
-        return entry; // the next call asks again
+      if (known != null && getent.getExitCode() != NOT_FOUND) {
+        fields = known.fields; // better than nothing while the database is down
       }
     }
     if (cache.size() >= MAX_CACHED) {
       cache.clear();
     }
-    cache.put(key, entry);
-    return entry;
+    cache.put(key, new Cached(fields, System.nanoTime() + LIFETIME.toNanos()));
+    return fields;
   }
 }

@@ -22,7 +22,7 @@ final class ClusterOutputStream extends OutputStream implements Syncable, Stream
   private final Path path;
   private final AshlarFileSystem fs;
   private final FileHandle file;
-  private final Runnable onClose;
+  private Runnable onClose;
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
   private boolean closed;
 
@@ -103,8 +103,19 @@ final class ClusterOutputStream extends OutputStream implements Syncable, Stream
       Errors.run(path, () -> fs.release(file));
     } finally {
       closed = true;
-      fs.abort(file);
-      onClose.run();
+      release();
     }
+  }
+
+  /** Drops what has not been flushed. Later calls fail, also the first close. */
+  synchronized void abort() {
+    failure = new IOException(path + ": the lease was recovered");
+    release();
+  }
+
+  private void release() {
+    fs.abort(file);
+    onClose.run();
+    onClose = () -> {};
   }
 }

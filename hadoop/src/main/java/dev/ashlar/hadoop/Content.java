@@ -22,6 +22,9 @@ import org.jspecify.annotations.NullMarked;
 /** Changes the content of files, with one writer for each. Thread-safe. */
 @NullMarked
 final class Content implements Closeable {
+  /** Others may be creating the same file. */
+  private static final int MAX_ATTEMPTS = 20;
+
   private final AshlarFileSystem fs;
   private final Names names;
 
@@ -38,20 +41,21 @@ final class Content implements Closeable {
   /** An overwritten file is deleted first, as in HDFS: its readers go on, and its writer fails. */
   ClusterOutputStream create(Path path, long parent, int mode, boolean overwrite)
       throws IOException {
-    FileHandle file;
-    try {
-      file = fs.create(parent, path.getName(), mode, true, "");
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS
-          || !overwrite
-          || fs.lookup(parent, path.getName()).isDirectory()) {
-        throw e;
+    for (int attempt = 1; ; attempt++) {
+      try {
+        FileHandle file = fs.create(parent, path.getName(), mode, true, "");
+        writing.add(file.inode());
+        return stream(path, file);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.EXISTS
+            || !overwrite
+            || attempt == MAX_ATTEMPTS
+            || names.isDirectory(path)) {
+          throw e;
+        }
+        var _ = names.delete(path, false);
       }
-      var _ = names.delete(path, false);
-      file = fs.create(parent, path.getName(), mode, true, "");
     }
-    writing.add(file.inode());
-    return stream(path, file);
   }
 
   FSDataOutputStream append(Path path, FileSystem.Statistics statistics) throws IOException {
@@ -85,6 +89,15 @@ final class Content implements Closeable {
       writing.remove(inode);
       throw e;
     }
+  }
+
+  void recoverLease(Path path) throws IOException {
+    long inode = names.changeableFile(path).inode();
+    ClusterOutputStream own = streams.get(inode);
+    if (own != null) {
+      own.abort();
+    }
+    fs.breakLease(inode);
   }
 
   void truncate(Path path, long size) throws IOException {

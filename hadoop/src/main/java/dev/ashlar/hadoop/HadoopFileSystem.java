@@ -315,7 +315,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     return write(
         path,
         (c, p) -> {
-          c.fs.breakLease(c.names.changeableFile(p).inode());
+          c.content.recoverLease(p);
           return true;
         });
   }

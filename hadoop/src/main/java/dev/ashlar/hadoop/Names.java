@@ -42,7 +42,6 @@ final class Names {
 
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
   private static final int PAGE = 1_000;
-  private static final int MAX_ATTEMPTS = 3;
 
   private final AshlarFileSystem fs;
   private final Trees trees;
@@ -79,6 +78,11 @@ final class Names {
 
   Attr attr(Path path) throws IOException {
     return existing(path, true).attr();
+  }
+
+  boolean isDirectory(Path path) throws AshlarException {
+    MasterReply.Resolved found = find(path, true);
+    return found != null && found.attr().isDirectory();
   }
 
   Attr changeableFile(Path path) throws IOException {
@@ -272,26 +276,19 @@ final class Names {
     }
   }
 
-  /** If the tree cannot be emptied, the rest of it gets its name back. */
+  /** If permissions keep the tree from being emptied, the rest of it gets its name back. */
   private void deleteTree(MasterReply.Resolved top) throws IOException {
     trees.requireNoSnapshots(top.attr().inode());
     String hidden = DELETED + UUID.randomUUID();
     fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
-    for (int attempt = 1; ; attempt++) {
-      try {
-        trees.delete(top.parent(), hidden);
-        return;
-      } catch (AshlarException e) {
-        // Others may be deleting a tree above this one, or finishing a change that began earlier.
-        boolean raced = e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.NOT_EMPTY;
-        if (!raced) {
-          restoreName(top, hidden, e);
-          throw e;
-        }
-        if (attempt == MAX_ATTEMPTS) {
-          return; // the tree is out of sight, and a later listing removes the rest
-        }
+    try {
+      trees.delete(top.parent(), hidden);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION) {
+        restoreName(top, hidden, e);
+        throw e;
       }
+      purge(top.parent(), hidden); // another change of the tree may have been under way
     }
   }
 

@@ -8,9 +8,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.testing.ProcessCluster;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.URI;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -22,12 +25,14 @@ import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.LeaseRecoverable;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.io.TempDir;
 
 /** What Hadoop's suites leave out. */
 class HadoopFileSystemTest {
@@ -132,6 +137,55 @@ class HadoopFileSystemTest {
     fs.concat(path, new Path[] {write("x", "d"), write("y", ""), write("z", "e")});
     assertEquals("abcde", read(path));
     assertEquals(1, fs.listStatus(dir).length);
+  }
+
+  @Test
+  void aRecoveredFileCanBeAppendedToByTheSameClient() throws IOException {
+    Path path = write("log", "a");
+    FSDataOutputStream abandoned = fs.append(path);
+    abandoned.write('x');
+    assertTrue(((LeaseRecoverable) fs).recoverLease(path));
+    try (OutputStream out = fs.append(path)) {
+      assertThrows(IOException.class, abandoned::close);
+      out.write('b');
+    }
+    assertEquals("ab", read(path));
+  }
+
+  @Test
+  void aUserWithCredentialsDeletesTreesBesideSnapshots(@TempDir java.nio.file.Path temporary)
+      throws IOException {
+    try (ProcessCluster secure = new ProcessCluster(temporary, "--secure");
+        AshlarFileSystem admin =
+            AshlarFileSystem.connect(
+                ClientConfig.of(secure.address()),
+                Credentials.load(secure.data().resolve("credentials/admin")))) {
+      String user = temporary.resolve("user").toString();
+      secure.run(
+          List.of(
+              secure.program().toString(),
+              "security",
+              "issue",
+              secure.data().resolve("credentials/ca").toString(),
+              "--role=client",
+              "--name=user",
+              "--uid=1000",
+              "--gid=1000",
+              "--out=" + user));
+      admin.snapshots().create(admin.mkdirs("/w", 0777).inode(), "s");
+      Configuration conf = new Configuration();
+      conf.set(HadoopFileSystem.CREDENTIALS, user);
+      try (FileSystem own =
+          FileSystem.newInstance(URI.create("ashlar://" + secure.address()), conf)) {
+        own.mkdirs(new Path("/w/a/b"));
+        own.mkdirs(new Path("/w/kept/b"));
+        admin.snapshots().create(admin.resolve("/w/kept/b").attr().inode(), "s");
+        assertTrue(own.delete(new Path("/w/a"), true));
+        assertThrows(IOException.class, () -> own.delete(new Path("/w/kept"), true));
+        assertEquals(1, admin.resolve("/w").attr().size());
+        assertThrows(AccessControlException.class, () -> own.mkdirs(new Path("/other")));
+      }
+    }
   }
 
   @Test

@@ -47,7 +47,8 @@ class JarTest {
     String classPath =
         Stream.of(System.getProperty("java.class.path").split(":", -1))
             .filter(entry ->
-                entry.endsWith(".jar") && !entry.matches(".*/(io/netty|dev/ashlar|target)/.*"))
+                entry.endsWith(".jar")
+                    && !entry.matches(".*/(io/netty|org/jspecify|dev/ashlar|target)/.*"))
             .collect(Collectors.joining(":", jar + ":target/test-classes:", ""));
     try (ProcessCluster cluster = new ProcessCluster(dir, "--secure")) {
       List<String> command =

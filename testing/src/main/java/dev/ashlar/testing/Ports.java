@@ -37,6 +37,20 @@ public final class Ports {
         "None of " + COUNT + " ports from " + reservation.getLocalPort() + " on is free");
   }
 
+  /** Returns the first of so many unused ports in a row. */
+  static synchronized int consecutive(int count) throws IOException {
+    int first = free();
+    for (int tries = 0, length = 1; tries < 2 * COUNT; tries++) {
+      int port = free();
+      length = port == first + length ? length + 1 : 1;
+      first = port - length + 1;
+      if (length == count) {
+        return first;
+      }
+    }
+    throw new IOException("No " + count + " ports in a row are free");
+  }
+
   private static ServerSocket claim() throws IOException {
     for (int i = 0; i < RANGES; i++) {
       ServerSocket socket = new ServerSocket();

@@ -13,9 +13,10 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public final class ProcessCluster implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
+  private static final int PORTS = 60;
 
   private final Path dir;
-  private final int port = Ports.free();
+  private final int port = Ports.consecutive(PORTS);
 
   /** Needs the launcher on the class path. Keeps all files in {@code dir}. */
   public ProcessCluster(Path dir, String... options) throws IOException {

@@ -99,7 +99,8 @@ public record LocalDevice(Driver driver, int index) {
         }
       }
     } catch (Errno e) {
-      throw new IOException("Cannot enlarge " + path() + ": " + e.getMessage(), e);
+      throw new IOException(
+          "Cannot enlarge " + path() + ": " + e.getMessage() + "; unmap it, then map again", e);
     }
     if (sectors() < bytes / SECTOR_BYTES) {
       throw new IOException(path() + " cannot grow while it is mapped: unmap it, then map again");
