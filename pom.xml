@@ -89,6 +89,7 @@
     </exclusions></dependency>
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><version>${hadoop.version}</version><exclusions>
       <exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion>
+      <exclusion><groupId>org.bouncycastle</groupId><artifactId>*</artifactId></exclusion>
       <exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-reload4j</artifactId></exclusion>
     </exclusions></dependency>
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><version>${hadoop.version}</version><type>test-jar</type><exclusions>

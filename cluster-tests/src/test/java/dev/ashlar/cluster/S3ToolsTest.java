@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -21,12 +22,13 @@ import software.amazon.awssdk.services.s3.S3Client;
 class S3ToolsTest {
   @TempDir Path dir;
 
-  private final byte[] large = FixtureFiles.bytes(1, 20 << 20);
+  private final byte[] large = new byte[20 << 20];
 
   @BeforeEach
   void writeTree() throws IOException {
     VolumeRig.require(
         "awscli, rclone and restic", "command -v aws && command -v rclone && command -v restic");
+    new Random(1).nextBytes(large); // restic must not be able to compress it
     Path tree = Files.createDirectories(dir.resolve("in/a")).getParent();
     Files.write(tree.resolve("a/large"), large);
     Files.writeString(tree.resolve("a-b <&> +%é"), "text");

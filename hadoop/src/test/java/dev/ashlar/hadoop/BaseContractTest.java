@@ -9,6 +9,6 @@ import org.junit.jupiter.api.BeforeEach;
 class BaseContractTest extends FileSystemContractBaseTest {
   @BeforeEach
   void connect() throws IOException {
-    fs = FileSystem.get(Contract.ROOT, new Configuration());
+    fs = FileSystem.newInstance(Contract.ROOT, new Configuration());
   }
 }

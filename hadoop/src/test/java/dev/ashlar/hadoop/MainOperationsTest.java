@@ -12,7 +12,7 @@ class MainOperationsTest extends FSMainOperationsBaseTest {
 
   @Override
   protected FileSystem createFileSystem() throws IOException {
-    return FileSystem.get(Contract.ROOT, new Configuration());
+    return FileSystem.newInstance(Contract.ROOT, new Configuration());
   }
 
   // Without @Test, these two are left out: a cluster without credentials checks no permissions.
