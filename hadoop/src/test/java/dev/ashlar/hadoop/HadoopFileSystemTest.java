@@ -166,7 +166,7 @@ class HadoopFileSystemTest {
               secure.program().toString(),
               "security",
               "issue",
-              secure.data().resolve("credentials/ca").toString(),
+              secure.data().resolve("ca").toString(),
               "--role=client",
               "--name=user",
               "--uid=1000",
