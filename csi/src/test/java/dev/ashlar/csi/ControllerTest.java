@@ -7,6 +7,7 @@ import static dev.ashlar.csi.Driver.fails;
 import static dev.ashlar.csi.Driver.request;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -24,6 +25,7 @@ import dev.ashlar.testing.ProcessCluster;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -148,9 +150,16 @@ class ControllerTest {
     fs.snapshots()
         .schedule(new TreeCommand.SetSchedule(directory, block ? id.name() : "", 86_400_000, 1));
     Storage storage = new Cluster(fs).storage(id);
+    assertTimeoutPreemptively(
+        Duration.ofMinutes(2),
+        () -> {
+          while (storage.snapshots(id).size() < 2) { // until the schedule has taken its first
+            Thread.sleep(20);
+          }
+        });
     csi.delete(id.toString());
     assertEquals(List.of(), fs.snapshots().schedules());
-    for (String name : storage.snapshots(id).keySet()) { // the schedule may have taken its first
+    for (String name : storage.snapshots(id).keySet()) {
       assertTrue(name.startsWith("auto"), name);
       storage.deleteSnapshot(id.at(name));
     }

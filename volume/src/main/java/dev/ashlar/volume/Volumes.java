@@ -261,17 +261,30 @@ public final class Volumes {
       return;
     }
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
-      List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-      if (!snapshots.isEmpty()) {
-        throw new AshlarException(
-            ErrorCode.NOT_EMPTY,
-            name.title()
-                + " has snapshots; remove them first, starting with 'ashlar volume rm "
-                + snapshots.getFirst().name()
-                + "'");
-      }
+      requireNoSnapshots(name);
       catalog.moveSchedule(name, null);
-      fs.unlink(catalog.directory(), name.toString());
+      // A concurrent snapshot either appears in the second check, or finds the volume gone.
+      try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
+        fs.rename(hidden.directory, name.toString(), hidden.directory, hidden.name, true, false);
+        try {
+          requireNoSnapshots(name);
+        } catch (AshlarException e) {
+          hidden.publish(name, false);
+          throw e;
+        }
+      }
+    }
+  }
+
+  private void requireNoSnapshots(VolumeName name) throws AshlarException {
+    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
+    if (!snapshots.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_EMPTY,
+          name.title()
+              + " has snapshots; remove them first, starting with 'ashlar volume rm "
+              + snapshots.getFirst().name()
+              + "'");
     }
   }
 
@@ -285,6 +298,12 @@ public final class Volumes {
     requireKind(snapshot, true);
     catalog.requireAbsent(snapshot);
     var _ = cloneLog(snapshot.withoutSnapshot(), snapshot.toString());
+    if (catalog.find(snapshot.withoutSnapshot()).isEmpty()) {
+      fs.unlink(catalog.directory(), snapshot.toString());
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          snapshot.withoutSnapshot().title() + " was removed or renamed during the snapshot");
+    }
   }
 
   /**

@@ -1,0 +1,77 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("extended")
+class VolumeRemovalTest {
+  private static final VolumeName VOLUME = new VolumeName("v", "");
+  private static final VolumeName SNAPSHOT = new VolumeName("v", "s");
+
+  @Test
+  void aSnapshotThatOverlapsTheRemovalIsNeverLeftWithoutItsVolume(@TempDir Path dir)
+      throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        ExecutorService thread = Executors.newSingleThreadExecutor()) {
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+        for (int round = 0; round < 60; round++) {
+          volumes.create(VOLUME, 1 << 20, "");
+          Future<Boolean> removal =
+              thread.submit(() -> succeeds(() -> volumes.remove(VOLUME), ErrorCode.NOT_EMPTY));
+          for (int i = 0; i < round; i++) { // varies the overlap
+            var _ = fs.statfs();
+          }
+          boolean taken = succeeds(() -> volumes.snapshot(SNAPSHOT), ErrorCode.NOT_FOUND);
+          List<VolumeName> expected = new ArrayList<>();
+          if (!removal.get() || taken) {
+            expected.add(VOLUME);
+          }
+          if (taken) {
+            expected.add(SNAPSHOT);
+          }
+          assertEquals(
+              expected.stream().map(VolumeName::toString).toList(),
+              fs.readdir(fs.resolve("/.volumes").attr().inode(), "", 10).entries().stream()
+                  .map(MasterReply.Entry::name)
+                  .toList());
+          for (VolumeName name : expected.reversed()) {
+            volumes.remove(name);
+          }
+        }
+      }
+    }
+  }
+
+  private interface Call {
+    void run() throws AshlarException;
+  }
+
+  private static boolean succeeds(Call call, ErrorCode refusal) {
+    try {
+      call.run();
+      return true;
+    } catch (AshlarException e) {
+      assertEquals(refusal, e.code(), e.getMessage());
+      return false;
+    }
+  }
+}
