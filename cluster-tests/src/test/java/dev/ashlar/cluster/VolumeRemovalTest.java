@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,6 +36,7 @@ class VolumeRemovalTest {
         Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
         for (int round = 0; round < 60; round++) {
           volumes.create(VOLUME, 1 << 20, "");
+          volumes.schedule(VOLUME, Duration.ofDays(1), 1);
           Future<Boolean> removal =
               thread.submit(() -> succeeds(() -> volumes.remove(VOLUME), ErrorCode.NOT_EMPTY));
           for (int i = 0; i < round; i++) { // varies the overlap
@@ -42,7 +44,7 @@ class VolumeRemovalTest {
           }
           boolean taken = succeeds(() -> volumes.snapshot(SNAPSHOT), ErrorCode.NOT_FOUND);
           List<VolumeName> expected = new ArrayList<>();
-          if (!removal.get() || taken) {
+          if (!removal.get(2, TimeUnit.MINUTES) || taken) {
             expected.add(VOLUME);
           }
           if (taken) {
@@ -53,6 +55,7 @@ class VolumeRemovalTest {
               fs.readdir(fs.resolve("/.volumes").attr().inode(), "", 10).entries().stream()
                   .map(MasterReply.Entry::name)
                   .toList());
+          assertEquals(expected.isEmpty(), fs.snapshots().schedules().isEmpty(), "the schedule");
           for (VolumeName name : expected.reversed()) {
             volumes.remove(name);
           }

@@ -262,14 +262,14 @@ public final class Volumes {
     }
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
       requireNoSnapshots(name);
-      catalog.moveSchedule(name, null);
       // A concurrent snapshot either appears in the second check, or finds the volume gone.
       try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
         fs.rename(hidden.directory, name.toString(), hidden.directory, hidden.name, true, false);
         try {
           requireNoSnapshots(name);
+          catalog.moveSchedule(name, null);
         } catch (AshlarException e) {
-          hidden.publish(name, false);
+          hidden.publish(name, false); // a removal that fails keeps the volume
           throw e;
         }
       }
