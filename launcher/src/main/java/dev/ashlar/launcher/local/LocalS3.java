@@ -57,8 +57,7 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
       Processes.requireFreePorts(List.of(port));
       List<String> command = new ArrayList<>(MALLOC_SETTINGS);
       command.addAll(
-          JavaCommand.server(
-              JavaCommand.Kind.FULL,
+          JavaCommand.s3Gateway(
               MEMORY,
               List.of(
                   "s3",

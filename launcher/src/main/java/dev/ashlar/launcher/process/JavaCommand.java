@@ -170,14 +170,21 @@ public final class JavaCommand {
     return server(Kind.FULL, GATEWAY, memory, arguments);
   }
 
+  /** Like {@link #server}, for an S3 gateway, which returns freed memory sooner. */
+  public static List<String> s3Gateway(Memory memory, List<String> arguments) {
+    List<String> flags =
+        List.of("-XX:TrimNativeHeapInterval=1000", "-Dio.netty.allocator.maxOrder=8");
+    return server(Kind.FULL, flags, memory, arguments);
+  }
+
   private static List<String> server(
-      Kind kind, List<String> jitFlags, Memory memory, List<String> arguments) {
+      Kind kind, List<String> flags, Memory memory, List<String> arguments) {
     List<String> command = new ArrayList<>();
     if (Files.isExecutable(SETSID)) {
       command.add(SETSID.toString());
     }
     command.addAll(java(kind));
-    command.addAll(jitFlags);
+    command.addAll(flags);
     String caches = System.getProperty(CACHES);
     if (caches != null) {
       Path cache = kind.cache(Path.of(caches));

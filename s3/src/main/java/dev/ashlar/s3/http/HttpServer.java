@@ -8,9 +8,6 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.epoll.Epoll;
-import io.netty.channel.epoll.EpollIoHandler;
-import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.http.HttpDecoderConfig;
@@ -64,16 +61,16 @@ public final class HttpServer implements AutoCloseable {
     this.tls = tls;
     this.handler = handler;
     places = new Semaphore(limits.connections);
-    boolean epoll = Epoll.isAvailable();
+    // Not epoll: when a client hangs up, it reads all that the socket holds, whatever the limit.
     loops =
         new MultiThreadIoEventLoopGroup(
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8),
             new DefaultThreadFactory("s3-http", true),
-            epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+            NioIoHandler.newFactory());
     ChannelFuture bound =
         new ServerBootstrap()
             .group(loops)
-            .channel(epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
+            .channel(NioServerSocketChannel.class)
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
             .childHandler(
                 new ChannelInitializer<>() {
