@@ -7,6 +7,7 @@ import dev.ashlar.csi.v1.Empty;
 import io.grpc.Status;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.NullMarked;
 
 /** Gives each block volume to one node at a time. Shared directories need no attachment. */
@@ -42,17 +43,17 @@ record AttachmentService(Cluster cluster) {
   /** Always fences the node, because one that is cut off looks like one that has let go. */
   private Empty detach(ControllerUnpublishRequest request) throws IOException {
     Id id = Id.ofVolume(request.getVolumeId()).orElse(null);
+    Optional<String> holder =
+        id == null ? Optional.empty() : cluster.attachments().get(id.toString());
     String node = request.getNodeId();
-    if (id != null
-        && cluster
-            .attachments()
-            .get(id.toString())
-            .filter(holder -> node.isEmpty() || holder.equals(node))
-            .isPresent()) {
+    if (id != null && holder.filter(name -> node.isEmpty() || name.equals(node)).isPresent()) {
       if (cluster.blocks().size(id).isPresent()) {
         cluster.blocks().volumes().detachByForce(id.volumeName());
       }
-      cluster.attachments().remove(id.toString());
+      // Fencing takes seconds, in which another controller may have moved the volume.
+      if (cluster.attachments().get(id.toString()).equals(holder)) {
+        cluster.attachments().remove(id.toString());
+      }
     }
     return Empty.getDefaultInstance();
   }

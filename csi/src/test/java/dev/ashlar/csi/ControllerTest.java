@@ -7,14 +7,16 @@ import static dev.ashlar.csi.Driver.fails;
 import static dev.ashlar.csi.Driver.request;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.csi.v1.CapacityRequest;
+import dev.ashlar.csi.v1.CreateVolumeRequest;
 import dev.ashlar.csi.v1.ListRequest;
 import dev.ashlar.csi.v1.Volume;
 import dev.ashlar.csi.v1.VolumeCapability;
@@ -22,11 +24,16 @@ import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
+import dev.ashlar.torture.Await;
+import dev.ashlar.volume.VolumeName;
 import io.grpc.Status;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -38,6 +45,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The controller's calls, against a real cluster. */
 class ControllerTest {
+  private static final Duration LIMIT = Duration.ofMinutes(2);
+
   @TempDir static Path dir;
   private static ProcessCluster cluster;
   private static AshlarFileSystem fs;
@@ -150,13 +159,7 @@ class ControllerTest {
     fs.snapshots()
         .schedule(new TreeCommand.SetSchedule(directory, block ? id.name() : "", 86_400_000, 1));
     Storage storage = new Cluster(fs).storage(id);
-    assertTimeoutPreemptively(
-        Duration.ofMinutes(2),
-        () -> {
-          while (storage.snapshots(id).size() < 2) { // until the schedule has taken its first
-            Thread.sleep(20);
-          }
-        });
+    Await.until("the first scheduled snapshot", LIMIT, () -> storage.snapshots(id).size() == 2);
     csi.delete(id.toString());
     assertEquals(List.of(), fs.snapshots().schedules());
     for (String name : storage.snapshots(id).keySet()) {
@@ -164,6 +167,66 @@ class ControllerTest {
       storage.deleteSnapshot(id.at(name));
     }
     new Cluster(fs).collectAll();
+  }
+
+  @Test
+  void aDetachThatIsOvertakenKeepsTheNextAttachment() throws IOException {
+    String id = csi.create("v", RAW, MIB, "");
+    Records attachments = new Cluster(fs).attachments();
+    attachments.putIfAbsent(id, "a");
+    long inode = fs.resolve(pathOf(id)).attr().inode();
+    CompletableFuture<Void> detach;
+    try (FileHandle _ = fs.open(inode, OpenMode.WRITE)) { // the fence waits for this lease
+      String before = writerOf(inode);
+      detach = CompletableFuture.runAsync(() -> csi.detach(id, "a"));
+      Await.until("the fence", LIMIT, () -> !writerOf(inode).equals(before));
+      attachments.remove(id); // as a second controller would
+      attachments.putIfAbsent(id, "b");
+    }
+    detach.join();
+
+    assertEquals(Optional.of("b"), attachments.get(id));
+    csi.detach(id, "b");
+    csi.delete(id);
+  }
+
+  private static String writerOf(long inode) throws IOException {
+    String name = "system.volume.writer";
+    return fs.listxattrs(inode).contains(name) ? new String(fs.getxattr(inode, name), UTF_8) : "";
+  }
+
+  /** Each line of the fixture is the path of a link below /.csi, and its target. */
+  @Test
+  void usesTheRecordsOfLevel4() throws IOException {
+    try (InputStream in = getClass().getResourceAsStream("/level-4-records.txt")) {
+      for (String line : new String(in.readAllBytes(), UTF_8).lines().toList()) {
+        String[] fields = line.split("[/ ]", 3);
+        new Records(fs, fields[0]).putIfAbsent(fields[1], fields[2]);
+      }
+    }
+    String data = "block:data-0badcafe";
+    String shared = "_aafca8f3-739a-36e1-9d3d-959152b8c5a7-00000001";
+    BlockStorage blocks = new BlockStorage(fs);
+    blocks.volumes().create(new VolumeName("data-0badcafe", ""), MIB, "mirror-2");
+    blocks.volumes().create(new VolumeName("old-00000003", ""), MIB, "");
+    blocks.volumes().snapshot(new VolumeName("data-0badcafe", "nightly"));
+    blocks.volumes().resize(new VolumeName("data-0badcafe", ""), 2 * MIB, false);
+    fs.quotas().set(fs.mkdirs("/.csi/directories/" + shared, 0777).inode(), 3 * MIB, 0);
+
+    CreateVolumeRequest again =
+        request("data", RAW, MIB, "").putParameters("policy", "mirror-2").build();
+    assertEquals(data, csi.call(Rpc.CREATE_VOLUME, again).getVolume().getVolumeId());
+    assertEquals("directory:" + shared, csi.create("a name/with é", SHARED, 3 * MIB, ""));
+    assertEquals(data + "@nightly", csi.snapshot(data, "nightly"));
+    assertEquals("block:copy-00000002", csi.create("copy", RAW, MIB, data + "@nightly"));
+    assertEquals(Optional.of("xfs"), new Cluster(fs).formatting().get("block:copy-00000002"));
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.attach(data, "b", RAW));
+    fails(Status.Code.NOT_FOUND, () -> csi.attach("block:old-00000003", "b", RAW));
+
+    csi.detach(data, "a");
+    new Cluster(fs).collectAll();
+    List.of(data, data + "@nightly", "block:copy-00000002", "directory:" + shared)
+        .forEach(csi::delete);
   }
 
   @Test
