@@ -5,6 +5,7 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -116,6 +117,7 @@ final class Content implements Closeable {
   /** Clones the sources to the end of the target, and then deletes them. */
   void concat(Path target, List<Path> sources) throws IOException {
     List<FileHandle> files = new ArrayList<>();
+    List<Attr> cloned = new ArrayList<>();
     try {
       if (sources.isEmpty()) {
         throw new HadoopIllegalArgumentException("There are no files to append to " + target);
@@ -127,10 +129,11 @@ final class Content implements Closeable {
           throw new HadoopIllegalArgumentException(source + " is named twice in a concatenation");
         }
         files.add(open(source));
+        cloned.add(fs.getattr(files.getLast().inode()));
       }
       cloneAll(files.getFirst(), files.subList(1, files.size()));
-      for (Path source : sources) {
-        var _ = names.delete(source, false);
+      for (int i = 0; i < sources.size(); i++) {
+        names.deleteUnchanged(sources.get(i), cloned.get(i)); // its lease may have ended
       }
     } finally {
       for (FileHandle file : files) {

@@ -52,6 +52,10 @@ final class Errors {
           case NOT_EMPTY -> new PathIsNotEmptyDirectoryException(path.toString());
           case PERMISSION -> new AccessControlException(message);
           case NO_SPACE -> new ClusterStorageCapacityExceededException(message);
+          case LEASE_LOST ->
+              new IOException(
+                  message
+                      + ". The file has another writer, or was deleted or replaced, or this process was cut off");
           default -> new IOException(message);
         };
     translated.addSuppressed(e); // some of them cannot be given a cause

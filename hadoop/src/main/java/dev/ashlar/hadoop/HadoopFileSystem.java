@@ -126,7 +126,11 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     super.initialize(name, conf);
     setConf(conf);
     if (name.getHost() == null) {
-      throw new IOException(name + " names no master: write ashlar://HOST:PORT/PATH");
+      throw new IOException(
+          name
+              + " does not name one master: write ashlar://HOST:PORT/PATH, and list further masters in "
+              + MASTERS_PREFIX
+              + "HOST");
     }
     String address =
         name.getHost() + ":" + (name.getPort() < 0 ? getDefaultPort() : name.getPort());

@@ -11,8 +11,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Trees;
 import java.io.FileNotFoundException;
 import java.io.IOException;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.Queue;
@@ -28,28 +26,21 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.util.functional.RemoteIterators;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Finds, lists, renames and deletes by Hadoop's rules. All paths are absolute. Thread-safe. */
 @NullMarked
 final class Names {
   static final long BLOCK_BYTES = 128 << 20;
-  private static final Logger LOG = LoggerFactory.getLogger(Names.class);
-
-  /** Starts the name of a tree that has been deleted, while it is emptied. */
-  private static final String DELETED = ".ashlar-deleted-";
-
-  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+  private static final String CONCATENATED = ".ashlar-concatenated-";
   private static final int PAGE = 1_000;
 
   private final AshlarFileSystem fs;
-  private final Trees trees;
+  private final DeletedTrees deleted;
   private final VolumeGuard volumes;
 
   Names(AshlarFileSystem fs) {
     this.fs = fs;
-    trees = new Trees(fs, RealWorld.INSTANCE);
+    deleted = new DeletedTrees(fs, new Trees(fs, RealWorld.INSTANCE));
     volumes = new VolumeGuard(fs);
   }
 
@@ -150,31 +141,14 @@ final class Names {
   /** A symbolic link appears as its target, if that exists. */
   private Optional<FileStatus> show(Path directory, long inode, MasterReply.Entry entry)
       throws AshlarException {
-    if (isDeleted(entry)) {
-      if (Instant.EPOCH
-          .plusNanos(entry.attr().changedNs())
-          .plus(ABANDONED_AFTER)
-          .isBefore(Instant.now())) {
-        purge(inode, entry.name());
-      }
+    if (DeletedTrees.isHidden(entry)) {
+      deleted.purgeIfAbandoned(inode, entry);
       return Optional.empty();
     }
     Path path = new Path(directory, new Path(null, null, "./" + entry.name()));
     return entry.attr().type() == FileType.SYMLINK
         ? Optional.ofNullable(find(path, true)).map(target -> status(path, target.attr()))
         : Optional.of(status(path, entry.attr()));
-  }
-
-  private static boolean isDeleted(MasterReply.Entry entry) {
-    return entry.attr().isDirectory() && entry.name().startsWith(DELETED);
-  }
-
-  private void purge(long parent, String name) {
-    try {
-      trees.delete(parent, name);
-    } catch (IOException e) {
-      LOG.warn("Cannot remove {}, which an interrupted delete has left: {}", name, e.getMessage());
-    }
   }
 
   /** Returns false where HDFS does. */
@@ -225,10 +199,13 @@ final class Names {
     fs.rename(from.parent(), from.name(), parent, name, !overwrite, false);
   }
 
-  /** A tree disappears in one step, by getting a hidden name. */
   boolean delete(Path path, boolean recursive) throws IOException {
     MasterReply.Resolved found = find(path, false);
     if (found == null) {
+      MasterReply.Resolved parent = recursive ? find(path.getParent(), true) : null;
+      if (parent != null && parent.attr().isDirectory()) {
+        deleted.purgeAll(parent.attr().inode()); // this may repeat a delete that was interrupted
+      }
       return false;
     }
     boolean directory = found.attr().isDirectory();
@@ -243,7 +220,7 @@ final class Names {
       if (!directory) {
         fs.unlink(found.parent(), found.name());
       } else if (recursive && found.attr().size() > 0) {
-        deleteTree(found);
+        deleted.delete(found);
       } else {
         deleteEmpty(found, recursive);
       }
@@ -259,12 +236,32 @@ final class Names {
     }
   }
 
+  /**
+   * Deletes a file, or a link to it, unless it has been changed or replaced. The masters have no
+   * such condition, so the file is checked under a name that nobody else uses.
+   */
+  void deleteUnchanged(Path path, Attr expected) throws IOException {
+    MasterReply.Resolved found = find(path, false);
+    if (found == null
+        || (found.attr().type() != FileType.SYMLINK && !same(found.attr(), expected))) {
+      return;
+    }
+    String aside = CONCATENATED + UUID.randomUUID();
+    fs.rename(found.parent(), found.name(), found.parent(), aside, true, false);
+    if (same(fs.lookup(found.parent(), aside), found.attr())) {
+      fs.unlink(found.parent(), aside);
+    } else {
+      fs.rename(found.parent(), aside, found.parent(), found.name(), true, false);
+    }
+  }
+
+  private static boolean same(Attr a, Attr b) {
+    return a.inode() == b.inode() && a.version() == b.version();
+  }
+
   private void deleteEmpty(MasterReply.Resolved directory, boolean recursive) throws IOException {
-    long inode = directory.attr().inode();
     if (directory.attr().size() > 0) {
-      fs.readdir(inode, "", PAGE).entries().stream()
-          .filter(Names::isDeleted)
-          .forEach(entry -> purge(inode, entry.name()));
+      deleted.purgeAll(directory.attr().inode());
     }
     try {
       fs.rmdir(directory.parent(), directory.name());
@@ -272,31 +269,7 @@ final class Names {
       if (e.code() != ErrorCode.NOT_EMPTY || !recursive) {
         throw e;
       }
-      deleteTree(directory);
-    }
-  }
-
-  /** If permissions keep the tree from being emptied, the rest of it gets its name back. */
-  private void deleteTree(MasterReply.Resolved top) throws IOException {
-    trees.requireNoSnapshots(top.attr().inode());
-    String hidden = DELETED + UUID.randomUUID();
-    fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
-    try {
-      trees.delete(top.parent(), hidden);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.PERMISSION) {
-        restoreName(top, hidden, e);
-        throw e;
-      }
-      purge(top.parent(), hidden); // another change of the tree may have been under way
-    }
-  }
-
-  private void restoreName(MasterReply.Resolved top, String hidden, AshlarException failure) {
-    try {
-      fs.rename(top.parent(), hidden, top.parent(), top.name(), true, false);
-    } catch (AshlarException e) {
-      failure.addSuppressed(e);
+      deleted.delete(directory);
     }
   }
 }

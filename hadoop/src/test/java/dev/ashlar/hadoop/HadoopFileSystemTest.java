@@ -3,11 +3,13 @@ package dev.ashlar.hadoop;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.testing.ProcessCluster;
 import java.io.IOException;
@@ -17,6 +19,7 @@ import java.net.URI;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.ClusterStorageCapacityExceededException;
@@ -27,6 +30,7 @@ import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.LeaseRecoverable;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -190,9 +194,46 @@ class HadoopFileSystemTest {
 
   @Test
   void whatAnInterruptedDeleteLeavesIsHiddenAndGoesWithItsParent() throws IOException {
-    cluster.mkdirs(Names.text(dir) + "/.ashlar-deleted-1/rest", 0755);
+    cluster.mkdirs(Names.text(dir) + "/.ashlar-deleted-" + new UUID(1, 2) + "/rest", 0755);
     assertEquals(0, fs.listStatus(dir).length);
     assertTrue(fs.delete(dir, false));
+  }
+
+  @Test
+  void repeatingAnInterruptedDeleteFreesItsSpace() throws IOException {
+    cluster.mkdirs(Names.text(dir) + "/.ashlar-deleted-" + new UUID(1, 2) + "/rest", 0755);
+
+    assertFalse(fs.delete(new Path(dir, "tree"), true));
+    assertEquals(0, cluster.resolve(Names.text(dir)).attr().size());
+  }
+
+  @Test
+  void aNameThatOnlyResemblesAHiddenOneIsOrdinary() throws IOException {
+    Path file = write(".ashlar-deleted-mine/f", "text");
+
+    assertEquals(1, fs.listStatus(dir).length);
+    assertThrows(PathIsNotEmptyDirectoryException.class, () -> fs.delete(dir, false));
+    assertEquals("text", read(file));
+  }
+
+  @Test
+  void aConcatenationKeepsASourceThatHasChangedMeanwhile() throws IOException {
+    Names names = new Names(cluster);
+    Path path = write("source", "a");
+    Attr cloned = names.attr(path);
+    try (OutputStream out = fs.append(path)) {
+      out.write('b');
+    }
+    names.deleteUnchanged(path, cloned);
+    assertEquals("ab", read(path));
+
+    cloned = names.attr(path);
+    write("source", "new");
+    names.deleteUnchanged(path, cloned);
+    assertEquals("new", read(path));
+
+    names.deleteUnchanged(path, names.attr(path));
+    assertEquals(0, fs.listStatus(dir).length);
   }
 
   @Test

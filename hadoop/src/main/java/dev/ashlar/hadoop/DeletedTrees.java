@@ -1,0 +1,83 @@
+package dev.ashlar.hadoop;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.replication.Trees;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.UUID;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Deletes a tree in one step by giving it a hidden name, and then empties it. */
+@NullMarked
+record DeletedTrees(AshlarFileSystem fs, Trees trees) {
+  private static final Logger LOG = LoggerFactory.getLogger(DeletedTrees.class);
+  private static final String PREFIX = ".ashlar-deleted-";
+  private static final Pattern NAME =
+      Pattern.compile(Pattern.quote(PREFIX) + "\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
+
+  /** Disturbing a delete that still runs at most postpones the rest to the next listing. */
+  private static final Duration ABANDONED_AFTER = Duration.ofMinutes(1);
+
+  private static final int PAGE = 100;
+
+  /** If permissions keep the tree from being emptied, the rest of it gets its name back. */
+  void delete(MasterReply.Resolved top) throws IOException {
+    trees.requireNoSnapshots(top.attr().inode());
+    String hidden = PREFIX + UUID.randomUUID();
+    fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
+    try {
+      trees.delete(top.parent(), hidden);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION) {
+        restoreName(top, hidden, e);
+        throw e;
+      }
+      purge(top.parent(), hidden); // another change of the tree may have been under way
+    }
+  }
+
+  private void restoreName(MasterReply.Resolved top, String hidden, AshlarException failure) {
+    try {
+      fs.rename(top.parent(), hidden, top.parent(), top.name(), true, false);
+    } catch (AshlarException e) {
+      failure.addSuppressed(e);
+    }
+  }
+
+  static boolean isHidden(MasterReply.Entry entry) {
+    return entry.attr().isDirectory() && NAME.matcher(entry.name()).matches();
+  }
+
+  void purgeIfAbandoned(long parent, MasterReply.Entry hidden) {
+    Instant renamed = Instant.EPOCH.plusNanos(hidden.attr().changedNs());
+    if (renamed.plus(ABANDONED_AFTER).isBefore(Instant.now())) {
+      purge(parent, hidden.name());
+    }
+  }
+
+  /** Each call removes up to a page of hidden trees. */
+  void purgeAll(long parent) {
+    try {
+      fs.readdir(parent, PREFIX, PAGE).entries().stream()
+          .filter(DeletedTrees::isHidden)
+          .forEach(entry -> purge(parent, entry.name()));
+    } catch (AshlarException e) {
+      LOG.debug("Cannot look for the remains of interrupted deletes: {}", e.getMessage());
+    }
+  }
+
+  private void purge(long parent, String name) {
+    try {
+      trees.delete(parent, name);
+    } catch (IOException e) {
+      LOG.warn("Cannot remove {}, which an interrupted delete has left: {}", name, e.getMessage());
+    }
+  }
+}
