@@ -173,7 +173,8 @@ class VolumeGuestTest {
           kill -9 $(pid gateway); wait $writer
           kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
           [ "$(volume map vm1)" = $device ]; wait $writer
-          volume resize vm1 128m; volume map vm1; chroot /host /sbin/resize2fs $device; echo "grown $(blockdev --getsize64 $device)"
+          volume resize vm1 128m; volume map vm1; echo "grown $(blockdev --getsize64 $device)"
+          mount --bind /mnt /host/mnt; chroot /host /sbin/resize2fs $device; umount /host/mnt
           if volume unmap vm1; then exit 1; fi
           fstrim /mnt; umount /mnt; volume unmap $device
           [ "$(ls /host/run/ashlar-mappings)" = lock ]; [ $(cat /sys/block/${device#/dev/}/size) = 0 ]; echo unmapped
@@ -190,7 +191,11 @@ class VolumeGuestTest {
       Await.until("the guest powers off", JAVA_IN_GUEST, () -> !guest.process().isAlive());
       for (String step :
           List.of(
-              "mapped /dev/nbd0 67108864 write back", "grown 134217728", "is in use", "unmapped")) {
+              "mapped /dev/nbd0 67108864 write back",
+              "grown 134217728",
+              "is now 131072",
+              "is in use",
+              "unmapped")) {
         assertTrue(guest.output().contains(step), guest.output());
       }
       rig.volume("export vm1 ./copy");
