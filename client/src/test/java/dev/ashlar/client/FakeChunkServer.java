@@ -74,6 +74,7 @@ final class FakeChunkServer implements AutoCloseable {
   private int writes;
   final AtomicInteger refusedBatches = new AtomicInteger();
   private int reads;
+  private long bytesRead;
   private int refusals;
 
   /** Bounded, because a writer rightly gives up a server whose backoff adds up to 0.6 s. */
@@ -119,6 +120,10 @@ final class FakeChunkServer implements AutoCloseable {
   /** Whether a request waits for the end of {@link Fault#STALL}. */
   synchronized boolean stalling() {
     return !stalled.isEmpty();
+  }
+
+  synchronized long bytesRead() {
+    return bytesRead;
   }
 
   synchronized int reads() {
@@ -297,6 +302,7 @@ final class FakeChunkServer implements AutoCloseable {
 
   private void read(ChunkRequest.ReadBlock r, RpcRequest request) throws AshlarException {
     reads++;
+    bytesRead += r.length();
     Block block = sealed(r.block());
     check(r.disk() == disk, "wrong disk");
     long from = r.offset() / BlockLayout.SLICE_BYTES * BlockLayout.SLICE_BYTES;

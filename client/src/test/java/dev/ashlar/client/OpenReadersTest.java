@@ -11,6 +11,32 @@ import org.junit.jupiter.api.Test;
 
 final class OpenReadersTest {
   @Test
+  void readersThatTakeTurnsDoNotFetchTheSameBytesAgainAndAgain() throws Exception {
+    byte[] content = FakeCluster.bytes(1, 1 << 20);
+    try (FakeCluster cluster = new FakeCluster(3, Policy.parse("rs-2-1"));
+        AshlarFileSystem fs =
+            AshlarFileSystem.connect(cluster.config().withMemoryBytes(16 << 20))) {
+      long inode = FakeCluster.put(fs, "f", content).inode();
+      List<FileReader> readers = new ArrayList<>();
+      for (int i = 0; i < 100; i++) {
+        readers.add(fs.reader(inode));
+      }
+
+      ByteBuffer piece = ByteBuffer.allocate(32 << 10);
+      for (int offset = 0; offset < content.length; offset += piece.capacity()) {
+        for (FileReader reader : readers) {
+          reader.read(offset, piece.clear());
+          assertEquals(ByteBuffer.wrap(content, offset, piece.capacity()), piece.flip());
+        }
+      }
+
+      long fetched = cluster.servers.stream().mapToLong(FakeChunkServer::bytesRead).sum();
+      assertTrue(fetched < 2L * readers.size() * content.length, fetched + " bytes");
+      readers.forEach(FileReader::close);
+    }
+  }
+
+  @Test
   void idleReadersGiveUpTheirReadAhead() throws Exception {
     int budget = 16 << 20;
     byte[] content = FakeCluster.bytes(1, 4 << 20);

@@ -73,6 +73,11 @@ public final class ContentStream implements AutoCloseable {
     this.ahead = Math.min(maxAhead, Math.max(MIN_AHEAD, 2 * Math.min(needed, maxAhead)));
   }
 
+  /** The bytes after the position that have been requested. */
+  long prefetchedBytes() {
+    return nextStart - position;
+  }
+
   /** The offset of the next byte. */
   public long position() {
     return position;

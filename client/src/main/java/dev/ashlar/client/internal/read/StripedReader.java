@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * fetch only their own range. Thread-safe.
  */
 public final class StripedReader implements AutoCloseable {
+  private static final int BACKOFF_PER_EVICTED_BYTE = 4;
+  private static final long MAX_BACKOFF_BYTES = 4 << 20;
+
   private final ClientServices services;
   private final String name;
   private final Attr attr;
@@ -33,6 +36,10 @@ public final class StripedReader implements AutoCloseable {
   private final BufferPool.Evictable idleStream = this::tryDropStream;
   private @Nullable ContentStream stream;
   private long expectedNext;
+
+  /** How much is read without read-ahead, so that readers do not keep evicting each other. */
+  private long backoffBytes;
+
   private volatile boolean closed;
 
   /** Fetches and pins a page of the version that is read. */
@@ -164,7 +171,10 @@ public final class StripedReader implements AutoCloseable {
     }
   }
 
-  /** Reads from the read-ahead stream, unless it is busy or the last read ended elsewhere. */
+  /**
+   * Reads from the read-ahead stream, unless it is busy, was just evicted, or the last read ended
+   * elsewhere.
+   */
   private boolean tryContinue(long offset, int count, ByteBuffer target) throws AshlarException {
     if (!sequential.tryLock()) {
       return false;
@@ -173,7 +183,8 @@ public final class StripedReader implements AutoCloseable {
     boolean keepStream = false;
     try {
       checkRange(offset); // a stream opened after close would never be released
-      boolean continues = expectedNext == offset;
+      boolean continues = expectedNext == offset && backoffBytes < count;
+      backoffBytes = Math.max(0, backoffBytes - count);
       expectedNext = offset + count;
       if (continues) {
         if (stream == null) {
@@ -242,6 +253,10 @@ public final class StripedReader implements AutoCloseable {
       return false;
     }
     try {
+      if (stream != null) {
+        backoffBytes =
+            Math.min(MAX_BACKOFF_BYTES, BACKOFF_PER_EVICTED_BYTE * stream.prefetchedBytes());
+      }
       dropStream();
       return true;
     } finally {
