@@ -247,7 +247,15 @@ final class Names {
       return;
     }
     String aside = CONCATENATED + UUID.randomUUID();
-    fs.rename(found.parent(), found.name(), found.parent(), aside, true, false);
+    try {
+      fs.rename(found.parent(), found.name(), found.parent(), aside, true, false);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return;
+    }
+
     if (same(fs.lookup(found.parent(), aside), found.attr())) {
       fs.unlink(found.parent(), aside);
     } else {
