@@ -4,11 +4,14 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Trees;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
@@ -20,17 +23,21 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
   private static final Logger LOG = LoggerFactory.getLogger(DeletedTrees.class);
   private static final String PREFIX = ".ashlar-deleted-";
   private static final Pattern NAME =
-      Pattern.compile(Pattern.quote(PREFIX) + "\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
+      Pattern.compile(
+          Pattern.quote(PREFIX) + "(\\d+-|)\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
   /** Disturbing a delete that still runs at most postpones the rest to the next listing. */
-  private static final Duration ABANDONED_AFTER = Duration.ofMinutes(1);
+  private static final Duration OWN_ABANDONED_AFTER = Duration.ofMinutes(1);
+
+  /** Another user's delete may still have to restore files that this client could remove. */
+  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
   private static final int PAGE = 100;
 
   /** If permissions keep the tree from being emptied, the rest of it gets its name back. */
   void delete(MasterReply.Resolved top) throws IOException {
     trees.requireNoSnapshots(top.attr().inode());
-    String hidden = PREFIX + UUID.randomUUID();
+    String hidden = PREFIX + user() + UUID.randomUUID();
     fs.rename(top.parent(), top.name(), top.parent(), hidden, true, false);
     try {
       trees.delete(top.parent(), hidden);
@@ -55,18 +62,33 @@ record DeletedTrees(AshlarFileSystem fs, Trees trees) {
     return entry.attr().isDirectory() && NAME.matcher(entry.name()).matches();
   }
 
+  /** The part of a hidden name that says whose permissions limit the delete; empty for nobody's. */
+  private String user() {
+    Credentials credentials = fs.credentials();
+    Integer uid = credentials == null ? null : credentials.identity().uid();
+    return uid == null ? "" : Integer.toUnsignedString(uid) + "-";
+  }
+
+  /** Whether the tree was deleted with this client's permissions. */
+  boolean isOwn(MasterReply.Entry hidden) {
+    Matcher name = NAME.matcher(hidden.name());
+    return name.matches() && user().equals(name.group(1));
+  }
+
   void purgeIfAbandoned(long parent, MasterReply.Entry hidden) {
     Instant renamed = Instant.EPOCH.plusNanos(hidden.attr().changedNs());
-    if (renamed.plus(ABANDONED_AFTER).isBefore(Instant.now())) {
+    if (renamed
+        .plus(isOwn(hidden) ? OWN_ABANDONED_AFTER : ABANDONED_AFTER)
+        .isBefore(Instant.now())) {
       purge(parent, hidden.name());
     }
   }
 
   /** Each call removes up to a page of hidden trees. */
-  void purgeAll(long parent) {
+  void purgeAll(long parent, Predicate<MasterReply.Entry> wanted) {
     try {
       fs.readdir(parent, PREFIX, PAGE).entries().stream()
-          .filter(DeletedTrees::isHidden)
+          .filter(entry -> isHidden(entry) && wanted.test(entry))
           .forEach(entry -> purge(parent, entry.name()));
     } catch (AshlarException e) {
       LOG.debug("Cannot look for the remains of interrupted deletes: {}", e.getMessage());

@@ -204,7 +204,8 @@ final class Names {
     if (found == null) {
       MasterReply.Resolved parent = recursive ? find(path.getParent(), true) : null;
       if (parent != null && parent.attr().isDirectory()) {
-        deleted.purgeAll(parent.attr().inode()); // this may repeat a delete that was interrupted
+        // This may repeat a delete that was interrupted.
+        deleted.purgeAll(parent.attr().inode(), deleted::isOwn);
       }
       return false;
     }
@@ -269,7 +270,7 @@ final class Names {
 
   private void deleteEmpty(MasterReply.Resolved directory, boolean recursive) throws IOException {
     if (directory.attr().size() > 0) {
-      deleted.purgeAll(directory.attr().inode());
+      deleted.purgeAll(directory.attr().inode(), _ -> true);
     }
     try {
       fs.rmdir(directory.parent(), directory.name());

@@ -188,6 +188,13 @@ class HadoopFileSystemTest {
         assertThrows(IOException.class, () -> own.delete(new Path("/w/kept"), true));
         assertEquals(1, admin.resolve("/w").attr().size());
         assertThrows(AccessControlException.class, () -> own.mkdirs(new Path("/other")));
+
+        // The user's delete may still be running, and must get back what it cannot remove.
+        String hidden = "/w/.ashlar-deleted-1000-" + new UUID(1, 2);
+        admin.mkdirs(hidden + "/protected", 0700);
+        assertFalse(new Names(admin).delete(new Path("/w/missing"), true));
+        assertEquals(1, admin.resolve(hidden).attr().size());
+        assertEquals(1, own.listStatus(new Path("/w")).length);
       }
     }
   }
