@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.ashlar</groupId>
   <artifactId>ashlar-parent</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <packaging>pom</packaging>
   <name>Ashlar</name>
   <description>A distributed store for files and block volumes, erasure coded and self-healing</description>
@@ -136,7 +136,7 @@
       </configuration><executions><execution>
         <phase>verify</phase><goals><goal>jar</goal></goals>
       </execution></executions></plugin>
-      <!-- Run by the released-api profiles. -->
+      <!-- Run by the released-api profile. -->
       <plugin><groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId><version>0.27.0</version><configuration>
         <newVersion><file><path>${project.build.directory}/${project.build.finalName}.jar</path></file></newVersion>
         <parameter>
@@ -144,6 +144,7 @@
           <excludes>
             <exclude>dev.ashlar.protocol.Lmdb*</exclude>
             <exclude>dev.ashlar.client.internal</exclude>
+            <exclude>dev.ashlar.protocol.internal</exclude>
           </excludes>
           <onlyModified>true</onlyModified>
           <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
@@ -230,22 +231,12 @@
       <surefire.reportNameSuffix>extended</surefire.reportNameSuffix>
     </properties>
   </profile><profile>
-    <!-- Compares the library's API with the jars of release 0.1.0, which .ci/build-release makes. -->
-    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASED_LIB</name></property></activation>
+    <!-- Compares the API with the jars of the last release, which .ci/build-release makes. That release has the API of all earlier ones. -->
+    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASED_0_4_LIB</name></property></activation>
     <build><plugins><plugin>
       <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId>
-      <executions><execution><id>release-0.1.0</id><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
-        <oldVersion><file><path>${env.ASHLAR_RELEASED_LIB}/${project.artifactId}-0.1.0.jar</path></file></oldVersion>
-        <parameter><includeModules><includeModule>client|erasure|protocol</includeModule></includeModules></parameter>
-      </configuration></execution></executions>
-    </plugin></plugins></build>
-  </profile><profile>
-    <!-- Compares the API of the library and of volumes with the jars of release 0.3.0, which .ci/build-release makes. -->
-    <id>released-api-0.3</id><activation><property><name>env.ASHLAR_RELEASED_0_3_LIB</name></property></activation>
-    <build><plugins><plugin>
-      <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId>
-      <executions><execution><id>release-0.3.0</id><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
-        <oldVersion><file><path>${env.ASHLAR_RELEASED_0_3_LIB}/${project.artifactId}-0.3.0.jar</path></file></oldVersion>
+      <executions><execution><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
+        <oldVersion><file><path>${env.ASHLAR_RELEASED_0_4_LIB}/${project.artifactId}-0.4.0.jar</path></file></oldVersion>
         <parameter><includeModules><includeModule>client|erasure|protocol|volume</includeModule></includeModules></parameter>
       </configuration></execution></executions>
     </plugin></plugins></build>

@@ -35,7 +35,7 @@ spec:
                 matchLabels: {app: ashlar, role: chunk-server}
       containers:
         - name: chunk-server
-          image: ashlar:0.4.0
+          image: ashlar:0.5.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

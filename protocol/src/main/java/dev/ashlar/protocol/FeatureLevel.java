@@ -17,8 +17,11 @@ public final class FeatureLevel {
   /** Adds stepwise changes of large files, breaking a lease, and the one commit for all files. */
   public static final int STEPWISE = 4;
 
+  /** Adds the guards on shared data, on directory settings and on the cluster's own directories. */
+  public static final int GUARDS = 5;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = STEPWISE;
+  public static final int LATEST = 5;
 
   private FeatureLevel() {}
 

@@ -15,6 +15,7 @@ public final class FeatureGate {
 
   private static final int FIRST_LEVEL_3_TAG = 2000;
   private static final int FIRST_LEVEL_4_TAG = 3000;
+  private static final int FIRST_LEVEL_5_TAG = 4000;
 
   private FeatureGate() {}
 
@@ -33,7 +34,10 @@ public final class FeatureGate {
     if (tag < FIRST_LEVEL_3_TAG) {
       return FeatureLevel.EXTENTS;
     }
-    return tag < FIRST_LEVEL_4_TAG ? FeatureLevel.JOURNAL : FeatureLevel.STEPWISE;
+    if (tag < FIRST_LEVEL_4_TAG) {
+      return FeatureLevel.JOURNAL;
+    }
+    return tag < FIRST_LEVEL_5_TAG ? FeatureLevel.STEPWISE : FeatureLevel.GUARDS;
   }
 
   /** The answer to a command that needs more than {@code level}. */
