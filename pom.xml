@@ -67,6 +67,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>csi</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>hadoop</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>pki</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><version>${project.version}</version></dependency>

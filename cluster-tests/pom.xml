@@ -7,6 +7,8 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>hadoop</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><scope>test</scope></dependency>
     <dependency><groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><scope>test</scope></dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
