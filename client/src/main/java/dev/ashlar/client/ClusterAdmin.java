@@ -205,7 +205,10 @@ public final class ClusterAdmin {
     masters.query(new MasterRequest.ReportBad(block, disk, reason), MasterReply.Done.class);
   }
 
-  /** Returns a token that can read the blocks of all chunks, for fsck. */
+  /**
+   * Returns a token for the blocks of all chunks, for fsck. With client credentials it can only
+   * {@linkplain BlockToken#INSPECT inspect} them; {@link #scanContent} has the tokens for reading.
+   */
   public BlockToken readAllToken() throws AshlarException {
     return masters.query(new MasterRequest.GetToken(), MasterReply.TokenReply.class).token();
   }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.protocol.security.Credentials;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
@@ -24,12 +25,18 @@ final class InterceptedClient implements AutoCloseable {
         Object request, Supplier<CompletableFuture<RpcReply>> forward);
   }
 
-  private final RpcClient toMasters = new RpcClient("test-to-master", Role.MASTER);
-  private final RpcClient toServers = new RpcClient("test-to-server", Role.CHUNK_SERVER);
+  private final RpcClient toMasters;
+  private final RpcClient toServers;
   private final AshlarFileSystem files;
   private volatile Interceptor interceptor = Interceptor.NONE;
 
   InterceptedClient(ClientConfig config) throws AshlarException {
+    this(config, null);
+  }
+
+  InterceptedClient(ClientConfig config, Credentials credentials) throws AshlarException {
+    toMasters = new RpcClient("test-to-master", Role.MASTER, credentials);
+    toServers = new RpcClient("test-to-server", Role.CHUNK_SERVER, credentials);
     files = AshlarFileSystem.connect(config, RealWorld.INSTANCE, wrap(toMasters), wrap(toServers));
   }
 

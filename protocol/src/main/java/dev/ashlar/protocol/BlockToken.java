@@ -5,7 +5,7 @@ package dev.ashlar.protocol;
  * {@link TokenSigner}).
  *
  * @param version a write needs exactly this version; a read may use any version up to it
- * @param rights sum of {@link #READ}, {@link #WRITE} and {@link #USE_RESERVE}
+ * @param rights sum of {@link #READ}, {@link #WRITE}, {@link #USE_RESERVE} and {@link #INSPECT}
  * @param epoch the writer's lease epoch, 0 for readers
  * @param group the chunk's placement group
  * @param expiresMs the expiry time by the signing master's wall clock, ms since 1970
@@ -27,6 +27,9 @@ public record BlockToken(
 
   /** Allows a write that is meant to free space to use the last free bytes of a disk. */
   public static final int USE_RESERVE = 4;
+
+  /** Limits a token to listing blocks and asking for their lengths and checksums. */
+  public static final int INSPECT = 8;
 
   /** Allows reading the bytes of a {@link dev.ashlar.protocol.access.RangeGrant}. */
   public static final int READ_RANGES = 1 << 16;

@@ -506,7 +506,7 @@ final class ChunkHandler implements RpcHandler {
 
   private void stat(RpcRequest request, ChunkRequest.StatBlock s) throws AshlarException {
     checkKey(s.block());
-    gate.checkRead(s.token(), s.block());
+    gate.checkInspect(s.token(), s.block());
     request.reply(disks.serving(s.disk()).stat(s.block()));
   }
 

@@ -66,7 +66,16 @@ final class TokenVerifier {
    * token's.
    */
   void checkRead(BlockToken token, BlockKey block) throws AshlarException {
-    check(token, BlockToken.READ);
+    if ((token.rights() & BlockToken.INSPECT) != 0) {
+      throw refused(
+          "a client's token for all chunks cannot read them; update the client, or use an admin's credentials");
+    }
+    checkInspect(token, block);
+  }
+
+  /** Like {@link #checkRead}, for the length and the checksum of a block. */
+  void checkInspect(BlockToken token, BlockKey block) throws AshlarException {
+    check(token, BlockToken.READ | BlockToken.INSPECT);
     if (token.chunk() != BlockToken.ANY_CHUNK
         && (token.chunk() != block.chunk() || block.version() > token.version())) {
       throw refused(
@@ -99,9 +108,9 @@ final class TokenVerifier {
     }
   }
 
-  /** Requires the read right for all chunks. */
+  /** Requires the right to read or inspect all chunks. */
   void checkReadAll(BlockToken token) throws AshlarException {
-    check(token, BlockToken.READ);
+    check(token, BlockToken.READ | BlockToken.INSPECT);
     if (token.chunk() != BlockToken.ANY_CHUNK) {
       throw refused("listing blocks needs a token for all chunks");
     }
@@ -147,7 +156,7 @@ final class TokenVerifier {
     if ((token.rights() & right) == 0) {
       throw refused(
           "the token does not grant permission to "
-              + (right == BlockToken.READ ? "read" : "write"));
+              + (right == BlockToken.WRITE ? "write" : "read"));
     }
     if (token.expiresMs() <= clockMs.getAsLong() + aheadMs) {
       throw refused("the token has expired; ask the master for a new one");

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
@@ -60,9 +61,19 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
     return servers.call(server, request, TIMEOUT);
   }
 
-  private RpcReply read(String server, long disk, BlockKey block, long offset, int length)
+  /** Prefers the token for all chunks, whose reads bypass the page cache and yield to clients. */
+  private RpcReply read(ChunkPlace chunk, int index, long offset, int length)
       throws AshlarException {
-    return call(server, new ChunkRequest.ReadBlock(block, disk, token(), offset, length));
+    BlockToken all = token();
+    BlockPlace place = chunk.blocks().get(index);
+    return call(
+        place.server(),
+        new ChunkRequest.ReadBlock(
+            new BlockKey(chunk.chunk(), chunk.version(), index),
+            place.disk(),
+            all.rights() == BlockToken.READ ? all : chunk.token(),
+            offset,
+            length));
   }
 
   private static <T> T expect(RpcReply reply, Class<T> type) throws AshlarException {

@@ -3,7 +3,6 @@ package dev.ashlar.cli.fsck;
 import dev.ashlar.cli.Program;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
@@ -35,8 +34,7 @@ final class StripeVerifier {
   /** Reads a range of a block; answered by {@link ChunkReply.BlockData}. */
   @FunctionalInterface
   interface Source {
-    RpcReply read(String server, long disk, BlockKey block, long offset, int length)
-        throws AshlarException;
+    RpcReply read(ChunkPlace chunk, int index, long offset, int length) throws AshlarException;
   }
 
   private final Source source;
@@ -183,13 +181,7 @@ final class StripeVerifier {
 
     private void read(Source source, MemorySegment memory, long offset, int wanted)
         throws AshlarException {
-      try (RpcReply reply =
-          source.read(
-              place().server(),
-              place().disk(),
-              new BlockKey(chunk.chunk(), chunk.version(), index),
-              offset,
-              wanted)) {
+      try (RpcReply reply = source.read(chunk, index, offset, wanted)) {
         ByteBuf payload = reply.payload();
         if (!(reply.message() instanceof ChunkReply.BlockData d)
             || d.offset() != offset

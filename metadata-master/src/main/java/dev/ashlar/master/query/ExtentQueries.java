@@ -214,7 +214,7 @@ public final class ExtentQueries {
     return new ChunkState(describe(row, 0, false));
   }
 
-  private static Refusal unreferenced(long chunk) {
+  public static Refusal unreferenced(long chunk) {
     return new Refusal(ErrorCode.NOT_FOUND, "No file refers to chunk " + Long.toHexString(chunk));
   }
 

@@ -89,7 +89,8 @@ final class Authorizer {
   static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
     Caller caller = restricted(r);
     if (caller == null) {
-      return s.command();
+      BackupGuard backups = BackupGuard.of(r, metadata);
+      return backups == null ? s.command() : backups.permit(s);
     }
     return switch (s.command()) {
       // A token to extend a chunk would also read and replace its bytes, which a clone may share.
@@ -106,17 +107,22 @@ final class Authorizer {
             }
             return m;
           });
-      case ExtentCommand.CloneRange m when m.sourceVersion() != ExtentCommand.LATEST ->
+      case ExtentCommand.CloneRange m
+          when m.sourceVersion() != ExtentCommand.LATEST && !isDecided(s, metadata) ->
           metadata.read(txn -> {
-            Tables t = new Tables(txn);
-            boolean decided = t.bytes(Table.REPLIES.key(s.client(), s.seq())) != null;
-            if (!decided) {
-              leader.contentFor(caller).requireVersion(t, m.source(), m.sourceVersion());
-            }
+            leader
+                .contentFor(caller)
+                .requireVersion(new Tables(txn), m.source(), m.sourceVersion());
             return m;
           });
       default -> s.command();
     };
+  }
+
+  /** Whether a command is a retry, which must get its stored reply. */
+  static boolean isDecided(MasterRequest.Submit s, Metadata metadata) {
+    return metadata.read(
+        txn -> new Tables(txn).bytes(Table.REPLIES.key(s.client(), s.seq())) != null);
   }
 
   /** Limits the answer to a long poll to the files that the sender may see. */

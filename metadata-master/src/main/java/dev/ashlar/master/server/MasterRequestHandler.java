@@ -9,6 +9,7 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
@@ -189,9 +190,20 @@ final class MasterRequestHandler implements RpcHandler {
   private Message permittedAnswer(
       RpcRequest r, MasterRequest request, MasterNode node, Leader leader) throws AshlarException {
     Caller restricted = Authorizer.restricted(r);
-    return restricted == null || RestrictedQueries.isPublic(request)
-        ? queries.answer(request, node, leader)
-        : new RestrictedQueries(node.metadata(), restricted).answer(request, leader);
+    if (restricted != null && !RestrictedQueries.isPublic(request)) {
+      return new RestrictedQueries(node.metadata(), restricted).answer(request, leader);
+    }
+    if (request instanceof MasterRequest.GetToken) {
+      int rights = BackupGuard.isTrusted(r.identity()) ? BlockToken.READ : BlockToken.INSPECT;
+      return new MasterReply.TokenReply(
+          leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, rights, 0, 0));
+    }
+    BackupGuard backups = BackupGuard.of(r, node.metadata());
+    if (backups == null) {
+      return queries.answer(request, node, leader);
+    }
+    backups.check(request);
+    return backups.filter(queries.answer(request, node, leader));
   }
 
   private void renew(RpcRequest r, ExtentRequest.Renew m, MasterNode node, Leader leader) {

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
@@ -68,9 +67,7 @@ record QueryDispatcher(IdentityService identities) {
           node.metadata().proposeAndWait(new ContentLogCommand.CorrectParity(c));
       case ScrubRequest s ->
           node.metadata().read(txn -> leader.scrubs().answer(s, txn, leader.tokens()));
-      case MasterRequest.GetToken _ ->
-          new MasterReply.TokenReply(
-              leader.tokens().issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0));
+
       case MasterRequest.GetInventory _ ->
           new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
       case MasterRequest.StatFs _ -> node.metadata().reload().space(leader.view());

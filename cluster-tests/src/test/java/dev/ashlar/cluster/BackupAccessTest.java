@@ -1,0 +1,213 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.launcher.maintenance.BackgroundBackup;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
+import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Clients without limits can neither read nor disturb the metadata backups on the disks. */
+class BackupAccessTest {
+  private static final Duration LIMIT = Duration.ofSeconds(20);
+
+  @TempDir static Path dir;
+  private static InProcessCluster cluster;
+  private static AshlarFileSystem admin;
+  private static AshlarFileSystem client;
+
+  @BeforeAll
+  static void start() throws Exception {
+    cluster = new InProcessCluster(dir, 1, 3);
+    cluster.secure();
+    cluster.start();
+    admin = cluster.connect();
+    client = cluster.connect(cluster.credentials("host", IdentityRole.CLIENT));
+    try (FileWriter file = client.stage("/file", StageOptions.DEFAULT)) {
+      file.write(ByteBuffer.allocate(100_000));
+      file.commit();
+    }
+  }
+
+  @AfterAll
+  static void stop() {
+    client.close();
+    admin.close();
+    cluster.close();
+  }
+
+  private static RecoveryReply.DiskBackup backUp(long id) throws IOException {
+    BackgroundBackup.take(admin.admin(), id, Duration.ofHours(1), _ -> {});
+    return client.admin().protection().backups().getFirst();
+  }
+
+  private static ExtentReply.Extents extents(AshlarFileSystem fs, long inode, long version)
+      throws AshlarException {
+    return fs.extents(new ExtentRequest.GetExtents(inode, version, 0, Long.MAX_VALUE, 10, 0));
+  }
+
+  private static void fails(ErrorCode code, Executable call) {
+    AshlarException e = assertThrows(AshlarException.class, call);
+    assertEquals(code, e.code(), e.getMessage());
+  }
+
+  private static void ask(RpcClient rpc, String address, Message request) throws AshlarException {
+    rpc.call(address, request, LIMIT).close();
+  }
+
+  private static void assertHidden(long inode, long version) throws Exception {
+    ChunkPlace chunk = extents(admin, inode, version).chunks().getFirst().place();
+    fails(ErrorCode.VERSION_GONE, () -> extents(client, inode, version));
+    fails(ErrorCode.VERSION_GONE, () -> extents(client, SnapshotIds.of(1, inode), version));
+    fails(ErrorCode.NOT_FOUND, () -> extents(client, inode, ExtentCommand.LATEST));
+    fails(ErrorCode.NOT_FOUND, () -> client.admin().inspectChunk(chunk.group(), chunk.chunk()));
+    String master = cluster.addresses().getFirst();
+    try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
+      fails(
+          ErrorCode.NOT_FOUND, () -> ask(rpc, master, new MasterRequest.GetLayout(inode, 0, 1, 0)));
+      fails(
+          ErrorCode.NOT_FOUND,
+          () -> ask(rpc, master, new ExtentRequest.GetLiveRanges(chunk.group(), chunk.chunk())));
+      long session = chunk.chunk();
+      ask(rpc, master, new MasterRequest.Submit(session, 1, 0, new Command.OpenSession("test")));
+      Command stage = new Command.Stage(0, 0600, 0, 0, "", 0, new long[0]);
+      try (RpcReply reply =
+          rpc.call(master, new MasterRequest.Submit(session, 2, 0, stage), LIMIT)) {
+        MasterReply.Opened copy = (MasterReply.Opened) reply.message();
+        Command clone =
+            new ExtentCommand.CloneRange(
+                copy.attr().inode(), copy.epoch(), 0, inode, version, 0, 1, true);
+        fails(
+            ErrorCode.VERSION_GONE,
+            () -> ask(rpc, master, new MasterRequest.Submit(session, 3, 0, clone)));
+      }
+      ask(rpc, master, new MasterRequest.Submit(session, 4, 0, new Command.CloseSession()));
+    }
+    assertTrue(
+        client.admin().scanContent(ExtentRequest.ScanContent.all(100)).files().stream()
+            .noneMatch(file -> file.attr().inode() == inode));
+    assertTrue(
+        client.admin().scanFiles(new MasterRequest.ScanFiles(0, 100, 0, 0)).files().stream()
+            .allMatch(file -> file.attr().inode() != inode || file.chunks().isEmpty()));
+
+    BlockPlace block = chunk.blocks().getFirst();
+    Message read =
+        new ChunkRequest.ReadBlock(
+            new BlockKey(chunk.chunk(), chunk.version(), 0),
+            block.disk(),
+            client.admin().readAllToken(),
+            0,
+            1);
+    try (RpcClient rpc = new RpcClient("test", Role.CHUNK_SERVER, client.credentials())) {
+      fails(ErrorCode.BAD_TOKEN, () -> ask(rpc, block.server(), read));
+    }
+  }
+
+  @Test
+  void storedBackupIsHiddenAlsoAfterNewerOnesReplaceIt() throws Exception {
+    RecoveryReply.DiskBackup backup = backUp(1);
+    assertHidden(backup.inode(), backup.version());
+
+    try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
+      Message pin =
+          new ExtentRequest.Renew(
+              0, new long[0], List.of(new ExtentRequest.Pin(backup.inode(), backup.version())));
+      for (int id = 2; id <= 3; id++) {
+        ask(rpc, cluster.addresses().getFirst(), pin);
+        backUp(id);
+      }
+      ask(rpc, cluster.addresses().getFirst(), pin);
+    }
+    assertHidden(backup.inode(), backup.version());
+  }
+
+  @Test
+  void backupCannotBeReadOrDisturbedWhileItIsUploaded() throws Exception {
+    try (InterceptedClient uploader =
+        new InterceptedClient(ClientConfig.of(cluster.address()), admin.credentials())) {
+      CompletableFuture<Long> uploaded = new CompletableFuture<>();
+      CompletableFuture<Void> checked = new CompletableFuture<>();
+      uploader.once(
+          RecoveryRequest.KeepBackup.class,
+          (request, forward) -> {
+            uploaded.complete(((RecoveryRequest.KeepBackup) request).inode());
+            return checked.thenCompose(_ -> forward.get());
+          });
+      FutureTask<RecoveryReply.BackupInfo> backup =
+          new FutureTask<>(() ->
+              BackgroundBackup.take(uploader.files().admin(), 4, Duration.ofHours(1), _ -> {}));
+      Thread.ofPlatform().daemon().start(backup);
+      long inode = uploaded.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+      try {
+        assertHidden(inode, admin.getattr(inode).version());
+        fails(ErrorCode.NOT_FOUND, () -> client.breakLease(inode));
+        fails(ErrorCode.NOT_FOUND, () -> client.setPolicy(inode, "mirror-1"));
+        try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
+          Command hold =
+              new PosixCommand.HoldFile(
+                  new PosixCommand.Hold(1, 1), inode, PosixCommand.LeaseWish.NONE, 0, new long[0]);
+          fails(
+              ErrorCode.NOT_FOUND,
+              () ->
+                  ask(
+                      rpc,
+                      cluster.addresses().getFirst(),
+                      new MasterRequest.Submit(1, 1, 0, hold)));
+        }
+      } finally {
+        checked.complete(null);
+      }
+      backup.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+      assertEquals(inode, client.admin().protection().backups().getFirst().inode());
+    }
+  }
+
+  @Test
+  void readOnlyClientVerifiesAllFilesBesideABackup() throws Exception {
+    backUp(5);
+    Credentials monitor =
+        cluster.issue(PeerIdentity.of("monitor", IdentityRole.CLIENT).withReadOnly(true));
+    Shell.Result fsck =
+        cluster.run("fsck", "--verify", "--credentials", monitor.directory().toString());
+    assertEquals(0, fsck.exit(), fsck.out() + fsck.err());
+  }
+}

@@ -1,0 +1,164 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.access.PrivateFiles;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Privilege;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps clients without limits from the metadata backups on the disks, which hold the secrets of S3
+ * keys. To them, {@link PrivateFiles} do not exist. Limited clients reach only files with a name
+ * and their own. Errors are {@link Refusal}s.
+ */
+@NullMarked
+record BackupGuard(Metadata metadata, PeerIdentity peer) {
+  /** The guard for the sender of a request; null if it needs none. */
+  static @Nullable BackupGuard of(RpcRequest r, Metadata metadata) {
+    PeerIdentity peer = r.identity();
+    return peer == null
+            || !Privilege.READ_ALL.isGrantedTo(peer)
+            || metadata.level() < FeatureLevel.STEPWISE
+        ? null
+        : new BackupGuard(metadata, peer);
+  }
+
+  /** Whether the sender of a request may read backups, and so every block. */
+  static boolean isTrusted(@Nullable PeerIdentity peer) {
+    return peer == null || Privilege.OBSERVE.isGrantedTo(peer);
+  }
+
+  private boolean test(String stager, Predicate<PrivateFiles> test) {
+    return metadata.read(txn -> test.test(new PrivateFiles(new Tables(txn), stager)));
+  }
+
+  private boolean hides(Predicate<PrivateFiles> test) {
+    return !isTrusted(peer) && test(peer.name(), test);
+  }
+
+  private boolean hides(Attr file) {
+    return file.links() == 0 && hides(files -> files.contains(file.inode()));
+  }
+
+  /**
+   * Refuses a query that names a private file or chunk. Compaction is kept from them whoever runs
+   * it, because it would copy their bytes into chunks that other files share.
+   */
+  void check(MasterRequest query) {
+    switch (query) {
+      case ExtentRequest.GetExtents m -> requireReadable(m.inode(), m.version());
+      case MasterRequest.GetLayout m -> requireReadable(m.inode(), ExtentCommand.LATEST);
+      case ExtentRequest.InspectChunk m
+          when hides(files -> files.containsChunk(m.group(), m.chunk())) ->
+          throw ExtentQueries.unreferenced(m.chunk());
+      case ExtentRequest.GetLiveRanges m
+          when test("", files -> files.containsChunk(m.group(), m.chunk())) ->
+          throw ExtentQueries.unreferenced(m.chunk());
+      default -> {}
+    }
+  }
+
+  /** Removes the chunks of private files from a listing. */
+  Message filter(Message reply) {
+    return switch (reply) {
+      case ExtentReply.ContentPage m ->
+          new ExtentReply.ContentPage(
+              m.files().stream().filter(file -> !hides(file.attr())).toList(), m.next());
+      // The last file of a page is the cursor for the next one.
+      case MasterReply.Files m ->
+          new MasterReply.Files(
+              m.files().stream()
+                  .map(file ->
+                      hides(file.attr())
+                          ? new MasterReply.FileChunks(file.attr(), file.path(), List.of(), 0)
+                          : file)
+                  .toList(),
+              m.more(),
+              m.nextChunk());
+      case ExtentReply.FileCandidates m ->
+          new ExtentReply.FileCandidates(
+              m.files().stream()
+                  .filter(file ->
+                      file.attr().links() > 0
+                          || !test("", files -> files.contains(file.attr().inode())))
+                  .toList(),
+              m.next());
+      default -> reply;
+    };
+  }
+
+  /** Returns the permitted form of a command. Commands that need a file's lease need no check. */
+  Command permit(MasterRequest.Submit s) {
+    switch (s.command()) {
+      case ExtentCommand.Relocate m -> {
+        return withoutPrivateSources(m);
+      }
+      case ExtentCommand.CloneRange m when !Authorizer.isDecided(s, metadata) ->
+          requireReadable(m.source(), m.sourceVersion());
+      case PosixCommand.HoldFile m -> requireNotStaged(m.inode());
+      case Command.BreakLease m -> requireNotStaged(m.inode());
+      case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
+      default -> {}
+    }
+    return s.command();
+  }
+
+  /** The state machine skips the moves from deleted chunks in the same way. */
+  private Command withoutPrivateSources(ExtentCommand.Relocate m) {
+    Map<List<Long>, Boolean> hidden = new HashMap<>();
+    return new ExtentCommand.Relocate(
+        m.inode(),
+        m.epoch(),
+        m.chunks(),
+        m.moves().stream()
+            .filter(move ->
+                !hidden.computeIfAbsent(
+                    List.of(move.group(), move.chunk()),
+                    _ -> hides(files -> files.containsChunk(move.group(), move.chunk()))))
+            .toList());
+  }
+
+  private void requireReadable(long inode, long version) {
+    if (hides(files -> files.contains(inode))) {
+      throw version == ExtentCommand.LATEST
+          ? notFound(inode)
+          : new Refusal(
+              ErrorCode.VERSION_GONE,
+              "Version "
+                  + version
+                  + " of inode "
+                  + inode
+                  + " is no longer available: open the file again");
+    }
+  }
+
+  private void requireNotStaged(long inode) {
+    if (hides(files -> files.mayBeStaged(inode))) {
+      throw notFound(inode);
+    }
+  }
+
+  private static Refusal notFound(long inode) {
+    return new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": no such file or directory");
+  }
+}
