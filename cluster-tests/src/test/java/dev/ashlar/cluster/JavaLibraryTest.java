@@ -203,7 +203,7 @@ class JavaLibraryTest {
   void aSmallJvmWithoutFlagsWritesLargeFilesSilently(@TempDir Path local) throws Exception {
     List<String> classPath =
         Stream.of(System.getProperty("java.class.path").split(":", -1))
-            .filter(entry -> !entry.contains("slf4j-jdk14"))
+            .filter(entry -> !entry.contains("slf4j-jdk14") && !entry.contains("reload4j"))
             .toList();
     Path output = local.resolve("output");
     ProcessBuilder builder =
