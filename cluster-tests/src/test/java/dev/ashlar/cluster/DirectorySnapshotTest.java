@@ -72,7 +72,7 @@ class DirectorySnapshotTest {
       fs.unlink(Attr.ROOT, "journaled");
 
       FixtureFiles.expect(fs, ".snapshots/s/journaled", FixtureJournal.content());
-      assertEquals(List.of(), fs.stream(Attr.ROOT).toList());
+      assertEquals(List.of(".volumes"), fs.stream(Attr.ROOT).map(entry -> entry.name()).toList());
       long frozen = fs.lookup(snapshot.root(), "journaled").inode();
       fails(ErrorCode.PERMISSION, () -> fs.open(frozen, OpenMode.WRITE));
       fails(ErrorCode.PERMISSION, () -> fs.unlink(snapshot.root(), "journaled"));
@@ -89,7 +89,8 @@ class DirectorySnapshotTest {
 
   @Test
   void dataThatOnlyASnapshotHasIsHealedNamedAndFreed() throws Exception {
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 4);
+    // Empty, because the disks must end up without a block.
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 4).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       long directory = fs.mkdirs("/d", 0755).inode();
@@ -206,7 +207,7 @@ class DirectorySnapshotTest {
       FixtureFiles.expect(fs, "limited/journaled", synced);
       fs.truncate(file.inode(), 5);
       fs.unlink(deep, "first");
-      assertEquals(5, fs.quotas().list().getFirst().used().allocatedBytes());
+      assertEquals(5, fs.quotas().list().getLast().used().allocatedBytes());
     }
   }
 }

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("extended")
 class DiskRecoveryTest {
   private static final int SIZE = 16 << 20;
-  private static final VolumeName VOLUME = new VolumeName("busy", "");
+  private static final VolumeName VOLUME = new VolumeName("disk", "");
 
   @TempDir Path dir;
 
@@ -114,7 +114,7 @@ class DiskRecoveryTest {
           cluster.credentials("admin", IdentityRole.ADMIN),
           dir.resolve("again"),
           _ -> {});
-      assertEquals(2, BackupFile.verify(dir.resolve("again")).files());
+      assertEquals(3, BackupFile.verify(dir.resolve("again")).files());
     }
   }
 
@@ -125,7 +125,7 @@ class DiskRecoveryTest {
         FixtureFiles.put(fs, "file", FixtureFiles.bytes(1, 200_000), "");
         volumes(fs).create(VOLUME, SIZE, "");
         cluster.run("snapshot", "schedule", "/", "--every", "1s", "--keep", "2").mustSucceed();
-        cluster.run("volume", "schedule", "busy", "--every", "1s", "--keep", "2").mustSucceed();
+        cluster.run("volume", "schedule", "disk", "--every", "1s", "--keep", "2").mustSucceed();
         Set<String> seen = new HashSet<>();
         InProcessCluster.await(
             "old snapshots to be replaced",
@@ -136,7 +136,7 @@ class DiskRecoveryTest {
                           volumes(fs).names().stream().map(VolumeName::toString))
                       .toList();
               seen.addAll(names);
-              return seen.size() >= 9 && names.size() == 5;
+              return seen.size() >= 11 && names.size() == 7; // two are named "busy"
             });
         cluster.run("snapshot", "schedule", "/", "--off").mustSucceed();
         long now = System.currentTimeMillis();
@@ -157,7 +157,7 @@ class DiskRecoveryTest {
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
         FixtureFiles.expect(fs, "file", FixtureFiles.bytes(1, 200_000));
         assertEquals(
-            List.of("busy"),
+            List.of("disk"),
             fs.snapshots().schedules().stream().map(TreeReply.Schedule::volume).toList());
       }
     }

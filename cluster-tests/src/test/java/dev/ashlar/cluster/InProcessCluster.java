@@ -6,6 +6,8 @@ import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.maintenance.LeaderTask;
+import dev.ashlar.launcher.server.BusyWorkload;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
@@ -31,7 +33,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Real masters and chunk servers in this JVM, in the directory layout of {@code ashlar up}. */
+/**
+ * Real masters and chunk servers in this JVM, in the directory layout of {@code ashlar up}. The
+ * cluster is {@linkplain BusyWorkload busy} by default.
+ */
 final class InProcessCluster implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofSeconds(40);
   private static final Duration BRIEF = Duration.ofSeconds(1);
@@ -47,6 +52,9 @@ final class InProcessCluster implements AutoCloseable {
   private final List<Integer> serverPorts = new ArrayList<>();
   private final Map<Integer, MasterServer> masters = new TreeMap<>();
   private final Map<Integer, ChunkServer> servers = new TreeMap<>();
+  private final Map<Integer, LeaderTask> busyClients = new TreeMap<>();
+  private boolean busy = true;
+  private boolean prepared;
   private final List<String> fatal = new CopyOnWriteArrayList<>();
 
   /** Starts nothing. Masters and servers are numbered from 1. */
@@ -70,9 +78,22 @@ final class InProcessCluster implements AutoCloseable {
     admin = credentials("admin", IdentityRole.ADMIN);
   }
 
+  /** Leaves out the busy workload, for a test whose subject is emptiness. Call it first. */
+  InProcessCluster empty() {
+    busy = false;
+    return this;
+  }
+
   /** Issues new credentials, in a directory of their own. */
   Credentials issue(PeerIdentity identity) throws IOException {
-    return ca.issue(identity, Files.createTempDirectory(dir, identity.name()));
+    return Credentials.load(issueDirectory(identity));
+  }
+
+  /** Issues new credentials, and returns their directory. */
+  Path issueDirectory(PeerIdentity identity) throws IOException {
+    Path directory = Files.createTempDirectory(dir, identity.name());
+    ca.issue(identity, directory);
+    return directory;
   }
 
   /** Loads them anew, as a restarted process does. Null unless the cluster is secure. */
@@ -132,20 +153,25 @@ final class InProcessCluster implements AutoCloseable {
                 && !status.groups().isEmpty()
                 && status.masters().stream().allMatch(ClusterStatus.Master::reachable);
           });
+      if (busy && !prepared) {
+        BusyWorkload.prepare(fs);
+        prepared = true;
+      }
     }
   }
 
   MasterServer startMaster(int number) throws IOException {
     MasterConfig.Peer me = peers.get(number - 1);
-    MasterServer master =
-        MasterServer.start(
-            MasterConfig.of(
-                    me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers)
-                .withPolicy(policy)
-                .withCredentials(credentials(me.name(), IdentityRole.MASTER))
-                .withTiming(timing),
-            (why, _) -> fatal.add(why));
+    MasterConfig config =
+        MasterConfig.of(me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers)
+            .withPolicy(policy)
+            .withCredentials(credentials(me.name(), IdentityRole.MASTER))
+            .withTiming(timing);
+    MasterServer master = MasterServer.start(config, (why, _) -> fatal.add(why));
     masters.put(number, master);
+    if (busy) {
+      busyClients.put(number, BusyWorkload.clients(master, config));
+    }
     return master;
   }
 
@@ -177,6 +203,9 @@ final class InProcessCluster implements AutoCloseable {
   }
 
   void stopMaster(int number) {
+    if (busy) {
+      busyClients.remove(number).close();
+    }
     masters.remove(number).close();
   }
 

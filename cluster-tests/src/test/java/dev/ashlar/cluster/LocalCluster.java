@@ -48,9 +48,23 @@ final class LocalCluster implements AutoCloseable {
   }
 
   /**
+   * Starts a busy cluster.
+   *
    * @param more further flags of {@code up}
    */
   static LocalCluster start(int masters, int servers, String policy, String... more)
+      throws IOException {
+    return start(List.of("--busy"), masters, servers, policy, more);
+  }
+
+  /** Starts a cluster that is not busy, for a test whose subject is emptiness. */
+  static LocalCluster startEmpty(int masters, int servers, String policy, String... more)
+      throws IOException {
+    return start(List.of(), masters, servers, policy, more);
+  }
+
+  private static LocalCluster start(
+      List<String> firstTime, int masters, int servers, String policy, String... more)
       throws IOException {
     List<String> settings =
         new ArrayList<>(
@@ -59,7 +73,7 @@ final class LocalCluster implements AutoCloseable {
     LocalCluster cluster =
         new LocalCluster(Files.createTempDirectory("ashlar-cluster"), freePorts(), settings);
     try {
-      cluster.up();
+      cluster.up(firstTime);
     } catch (Throwable t) {
       t.addSuppressed(new AssertionError(cluster.logs()));
       cluster.close();

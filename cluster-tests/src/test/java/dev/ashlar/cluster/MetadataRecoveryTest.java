@@ -72,7 +72,11 @@ final class MetadataRecoveryTest {
         assertReadOnly(fs);
         expect(fs, "kept");
         InProcessCluster.await(
-            "a current count of whole chunks", () -> fs.admin().status().redundancy().whole() == 1);
+            "a current count of whole chunks",
+            () -> {
+              var counts = fs.admin().status().redundancy();
+              return counts.whole() > 0 && counts.whole() == counts.chunks();
+            });
         cluster.stopMasters();
       }
       Files.move(master, dir.resolve("old"));
@@ -86,7 +90,8 @@ final class MetadataRecoveryTest {
   @Test
   void backupSurvivesTheLossOfAllMasters() throws Exception {
     String backup = dir + "/backup";
-    try (InProcessCluster cluster = new InProcessCluster(dir, 3, 3);
+    // Empty, because the test counts all blocks on the disks.
+    try (InProcessCluster cluster = new InProcessCluster(dir, 3, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       put(fs, "kept");
@@ -133,7 +138,8 @@ final class MetadataRecoveryTest {
   @Test
   void blocksMovedAfterTheBackupAreFoundAgain() throws Exception {
     Path backup = dir.resolve("backup");
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 6);
+    // Empty, because three disks must have no block.
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 6).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       put(fs, "kept");

@@ -25,6 +25,7 @@ class MountTest {
   private static LocalCluster cluster;
   private static VolumeRig rig;
   private static Path dir;
+  private static boolean rootQuotaRemoved;
 
   @BeforeAll
   static void start() throws IOException {
@@ -42,6 +43,10 @@ class MountTest {
   @AfterEach
   void unmountOwn() {
     rig.attempt("umount -cfl $PWD/c");
+    if (rootQuotaRemoved) {
+      cluster.up(List.of("--busy"));
+      rootQuotaRemoved = false;
+    }
   }
 
   @AfterAll
@@ -58,6 +63,10 @@ class MountTest {
   }
 
   private static Shell.Result tryMount(String name, String... options) {
+    if (List.of(options).contains("--writeback")) {
+      cluster.run("quota", "rm", "/").mustSucceed(); // nothing is delegated below a quota
+      rootQuotaRemoved = true;
+    }
     Stream<String> command =
         Stream.of("mount", dir.resolve(name).toString(), "--log=" + dir.resolve(name + ".log"));
     return cluster.run(Stream.concat(command, Stream.of(options)).toArray(String[]::new));

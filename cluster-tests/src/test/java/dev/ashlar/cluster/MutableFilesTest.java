@@ -86,7 +86,9 @@ class MutableFilesTest {
   void removeFiles() throws IOException {
     try (var _ = client) {
       for (MasterReply.Entry entry : fs.stream(Attr.ROOT).toList()) {
-        fs.unlink(Attr.ROOT, entry.name());
+        if (!entry.name().equals(".volumes")) {
+          fs.unlink(Attr.ROOT, entry.name());
+        }
       }
     }
   }

@@ -144,6 +144,7 @@ class NarrowWritesTest {
       cluster.layout(4, "rs-6-3");
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
+        long others = chunks(fs, "rs-6-3");
         FixtureFiles.put(fs, "before", FixtureFiles.bytes(1, 2 * MIB), "");
         cluster.run("server", "maintenance", "server-3").mustSucceed();
         cluster.stopServer(3);
@@ -158,7 +159,7 @@ class NarrowWritesTest {
         FileHandle file = fs.create(Attr.ROOT, "handle", 0644, true, "");
         fs.write(file, 0, ByteBuffer.wrap(FixtureFiles.bytes(4, 9 * MIB)));
         fs.release(file);
-        assertEquals(1, chunks(fs, "rs-6-3"));
+        assertEquals(others + 1, chunks(fs, "rs-6-3"));
         assertTrue(chunks(fs, "rs-3-3-64k-8128k") >= 3);
         InProcessCluster.await("WRITES_NARROW", () -> codes(fs).contains("WRITES_NARROW"));
       }
@@ -171,6 +172,7 @@ class NarrowWritesTest {
     byte[] content = FixtureFiles.bytes(1, 16 * MIB);
     try (InProcessCluster cluster = start();
         AshlarFileSystem fs = cluster.connect()) {
+      long others = chunks(fs, "rs-2-1");
       Attr file = FixtureFiles.put(fs, "file", content, "");
       fs.cloneFile(file.inode(), Attr.ROOT, "clone", StageOptions.DEFAULT);
       cluster.run("server", "maintenance", "server-3").mustSucceed();
@@ -187,7 +189,7 @@ class NarrowWritesTest {
           "the mostly dead chunk to go",
           () -> {
             compactor.round(() -> true);
-            return chunks(fs, "rs-2-1") == 0;
+            return chunks(fs, "rs-2-1") == others;
           });
       FixtureFiles.expect(fs, "file", content);
       FixtureFiles.expect(fs, "clone", content);

@@ -55,7 +55,7 @@ final class StoredFormatTest {
   })
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
     unpack("level-" + level, rebooted);
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+    try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       if (level >= FeatureLevel.JOURNAL) {
         cluster.startMaster(1); // it cannot recover the journal before the servers run
@@ -94,7 +94,7 @@ final class StoredFormatTest {
   @ValueSource(booleans = {true, false})
   void opensWhatADeadMountLeft(boolean rebooted) throws Exception {
     unpack("level-4-mount", rebooted);
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+    try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       FixtureMount.verify(fs);
@@ -106,7 +106,7 @@ final class StoredFormatTest {
   @ValueSource(booleans = {true, false})
   void opensSnapshotsStreamsAndBackupsOnTheDisks(boolean rebooted) throws Exception {
     unpack("level-4-snapshots", rebooted);
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+    try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       FixtureSnapshots.verify(fs);
@@ -123,11 +123,16 @@ final class StoredFormatTest {
   @Test
   void opensWhatAnS3GatewayStored() throws Exception {
     unpack("level-4-s3", true);
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+    try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       FixtureObjects.verify(fs);
     }
+  }
+
+  /** It must hold only what the fixture holds, and old feature levels cannot be made busy. */
+  private InProcessCluster storedCluster() throws IOException {
+    return new InProcessCluster(dir, 1, 3).empty();
   }
 
   /** The routes of small files, which use older commands below the latest level. */

@@ -46,7 +46,7 @@ class VolumeSalvageTest {
             return found.contains("volume disk@old: Recent writes are lost")
                 && found.contains("volume striped: ");
           });
-      assertEquals(3, rig.volume("list").lines().count());
+      assertEquals(3, rig.volume("list").lines().filter(l -> !l.startsWith("busy")).count());
       assertTrue(rig.volume("info disk").contains("Damage:"));
       Shell.Result export = rig.tryVolume("export disk ./earlier", new byte[0]).mustSucceed();
       assertTrue(export.err().contains("earlier consistent state"), export.err());

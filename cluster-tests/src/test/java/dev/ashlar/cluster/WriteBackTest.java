@@ -61,6 +61,9 @@ class WriteBackTest {
   static void start() throws IOException {
     cluster = new InProcessCluster(clusterDir, 1, 3);
     cluster.start();
+    try (AshlarFileSystem admin = cluster.connect()) {
+      admin.quotas().set(Attr.ROOT, 0, 0); // nothing is delegated below a quota
+    }
   }
 
   @AfterAll

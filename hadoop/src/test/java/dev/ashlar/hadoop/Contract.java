@@ -11,21 +11,29 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.contract.AbstractFSContract;
+import org.apache.hadoop.util.functional.FunctionRaisingIOE;
 
-/** Binds Hadoop's test suites to one cluster, which lasts as long as this JVM. */
+/** Binds Hadoop's test suites to a cluster that lasts as long as this JVM. */
 final class Contract extends AbstractFSContract {
-  static final ProcessCluster CLUSTER = start();
+  static final ProcessCluster CLUSTER = start(ProcessCluster::new);
   static final URI ROOT = URI.create("ashlar://" + CLUSTER.address() + "/");
 
+  private final ProcessCluster cluster;
+
   Contract(Configuration conf) {
+    this(conf, CLUSTER);
+  }
+
+  Contract(Configuration conf, ProcessCluster cluster) {
     super(conf);
+    this.cluster = cluster;
     addConfResource("contract/ashlar.xml");
   }
 
-  private static ProcessCluster start() {
+  static ProcessCluster start(FunctionRaisingIOE<java.nio.file.Path, ProcessCluster> factory) {
     try {
       File dir = Files.createTempDirectory("ashlar-hadoop").toFile();
-      ProcessCluster cluster = new ProcessCluster(dir.toPath());
+      ProcessCluster cluster = factory.apply(dir.toPath());
       Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(cluster, dir)));
       return cluster;
     } catch (IOException e) {
@@ -44,7 +52,7 @@ final class Contract extends AbstractFSContract {
 
   @Override
   public FileSystem getTestFileSystem() throws IOException {
-    return FileSystem.get(ROOT, getConf());
+    return FileSystem.get(URI.create("ashlar://" + cluster.address() + "/"), getConf());
   }
 
   @Override

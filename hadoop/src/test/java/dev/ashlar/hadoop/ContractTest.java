@@ -1,5 +1,6 @@
 package dev.ashlar.hadoop;
 
+import dev.ashlar.testing.ProcessCluster;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.contract.AbstractContractAppendTest;
 import org.apache.hadoop.fs.contract.AbstractContractConcatTest;
@@ -111,9 +112,12 @@ class ContractTest {
 
   @Nested
   class RootDirectory extends AbstractContractRootDirectoryTest {
+    /** These tests need an empty root directory. */
+    private static final ProcessCluster EMPTY = Contract.start(ProcessCluster::empty);
+
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
-      return new Contract(conf);
+      return new Contract(conf, EMPTY);
     }
   }
 

@@ -72,7 +72,7 @@ public final class Main {
   }
 
   /** Returns the dispatcher with all commands. */
-  static Program program(Terminal terminal) {
+  public static Program program(Terminal terminal) {
     List<Program.Section> sections = new ArrayList<>();
     sections.add(
         new Program.Section(

@@ -7,6 +7,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /** A small cluster in a background process, for modules with class paths of their own. */
@@ -18,8 +19,19 @@ public final class ProcessCluster implements AutoCloseable {
   private final Path dir;
   private final int port = Ports.consecutive(PORTS);
 
-  /** Needs the launcher on the class path. Keeps all files in {@code dir}. */
+  /**
+   * Starts a busy cluster. Needs the launcher on the class path. Keeps all files in {@code dir}.
+   */
   public ProcessCluster(Path dir, String... options) throws IOException {
+    this(dir, Stream.concat(Stream.of("--busy"), Stream.of(options)).toList());
+  }
+
+  /** Starts a cluster that is not busy, for a test whose subject is emptiness. */
+  public static ProcessCluster empty(Path dir) throws IOException {
+    return new ProcessCluster(dir, List.of());
+  }
+
+  private ProcessCluster(Path dir, List<String> options) throws IOException {
     this.dir = dir;
     String java =
         String.join(
@@ -29,7 +41,7 @@ public final class ProcessCluster implements AutoCloseable {
     List<String> up =
         new ArrayList<>(List.of(program().toString(), "up", "--detach", "--dir=" + data()));
     up.addAll(List.of("--port=" + port, "--masters=1", "--servers=3", "--policy=rs-2-1"));
-    up.addAll(List.of(options));
+    up.addAll(options);
     var _ = run(up);
   }
 

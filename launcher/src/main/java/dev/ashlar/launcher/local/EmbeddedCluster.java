@@ -141,10 +141,7 @@ public final class EmbeddedCluster implements AutoCloseable {
       if (m.master()) {
         ServerArguments a = arguments(new MasterCommand(), arguments, terminal);
         return started(
-            RunningMaster.start(
-                MasterCommand.config(a),
-                MasterCommand.repackEvery(a),
-                MasterCommand.backupEvery(a)),
+            MasterCommand.prepare(a, MasterCommand.config(a)).start(),
             START_TIMEOUT,
             formed,
             onlyMaster);

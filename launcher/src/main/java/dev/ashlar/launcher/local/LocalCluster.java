@@ -3,8 +3,11 @@ package dev.ashlar.launcher.local;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.process.JavaCommand;
 import dev.ashlar.launcher.process.Logs;
+import dev.ashlar.launcher.server.BusyWorkload;
 import dev.ashlar.launcher.server.ServerRunner;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -71,13 +74,11 @@ public final class LocalCluster {
               + dirFlag()
               + "' first");
     }
-    if (settings.secure()
-        && !running.isEmpty()
-        && !ClusterSettings.load(directory.settings()).secure()) {
-      throw new FailedException(
-          "The cluster is running without TLS: stop it with 'bin/ashlar down"
-              + dirFlag()
-              + "' before using --secure");
+    if (!running.isEmpty()) {
+      ClusterSettings current = ClusterSettings.load(directory.settings());
+      refuseWhileRunning(settings.secure() && !current.secure(), "TLS", "--secure");
+      refuseWhileRunning(
+          settings.each().busy() && !current.each().busy(), "clients of its own", "--busy");
     }
     credentials().provide();
     List<LocalServers.Member> missing =
@@ -137,6 +138,33 @@ public final class LocalCluster {
                 + ".");
     printUsage();
     return started;
+  }
+
+  private void refuseWhileRunning(boolean added, String feature, String flag)
+      throws FailedException {
+    if (added) {
+      throw new FailedException(
+          "The cluster is running without "
+              + feature
+              + ": stop it with 'bin/ashlar down"
+              + dirFlag()
+              + "' before using "
+              + flag);
+    }
+  }
+
+  /** Creates the stored parts of {@code --busy}, if the cluster is ready. */
+  void makeBusy() throws IOException {
+    if (startFailure.isEmpty()) {
+      try (AshlarFileSystem fs =
+          AshlarFileSystem.connect(ClientConfig.of(settings.address()), credentials().admin())) {
+        BusyWorkload.prepare(fs);
+      }
+      terminal
+          .out()
+          .println(
+              "The cluster is busy: / has a watcher, a quota and the snapshot 'busy', the volume 'busy' is attached, and a backup is pinned.");
+    }
   }
 
   /** Starts the S3 gateway if it is wanted now or was before, and the cluster is ready. */

@@ -4,6 +4,7 @@ import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.launcher.server.BusyWorkload;
 import dev.ashlar.launcher.server.MasterCommand;
 import dev.ashlar.launcher.server.ServerArguments;
 import java.nio.file.Path;
@@ -31,7 +32,8 @@ public record ServerSettings(SortedMap<String, String> values) {
   private enum Kind {
     SIZE,
     TIME,
-    INTERVAL
+    INTERVAL,
+    SWITCH
   }
 
   /** The flags of {@code up} and keys of the file. */
@@ -46,7 +48,9 @@ public record ServerSettings(SortedMap<String, String> values) {
           "rebuild-rate",
           Kind.SIZE,
           MasterCommand.BACKUP_EVERY,
-          Kind.INTERVAL);
+          Kind.INTERVAL,
+          BusyWorkload.NAME,
+          Kind.SWITCH);
 
   public ServerSettings {
     values = Collections.unmodifiableSortedMap(new TreeMap<>(values));
@@ -59,6 +63,7 @@ public record ServerSettings(SortedMap<String, String> values) {
           case SIZE -> Sizes.parse(value) > 0;
           case TIME -> Durations.parse(value).compareTo(Duration.ZERO) > 0;
           case INTERVAL -> value.equalsIgnoreCase("off") || Durations.parse(value).toSeconds() > 0;
+          case SWITCH -> true;
           case null -> throw new IllegalArgumentException("there is no setting '" + flag + "'");
         };
     if (!positive) {
@@ -88,13 +93,17 @@ public record ServerSettings(SortedMap<String, String> values) {
                 "rebuild-rate",
                 "SIZE",
                 "rebuild limit per server in bytes per second (default 1g)"))
-        .addOption(MasterCommand.backupOption());
+        .addOption(MasterCommand.backupOption())
+        .addOption(
+            ServerArguments.flag(
+                BusyWorkload.NAME,
+                "add a watcher, an attached volume, a snapshot, a quota and a backup pin; stays on for later starts"));
   }
 
   static ServerSettings of(Invocation in) throws UsageException {
     SortedMap<String, String> given = new TreeMap<>();
     for (String flag : FLAGS.keySet()) {
-      String text = in.text(flag);
+      String text = FLAGS.get(flag) == Kind.SWITCH && in.has(flag) ? "true" : in.text(flag);
       if (text != null) {
         try {
           check(flag, text.strip());
@@ -140,7 +149,7 @@ public record ServerSettings(SortedMap<String, String> values) {
       arguments.addAll(List.of("--disk", disk + (capacity == null ? "" : "=" + capacity)));
     }
     values.forEach((flag, value) -> {
-      if (!flag.equals(CAPACITY) && !flag.equals(MasterCommand.BACKUP_EVERY)) {
+      if (!List.of(CAPACITY, MasterCommand.BACKUP_EVERY, BusyWorkload.NAME).contains(flag)) {
         arguments.addAll(List.of("--" + flag, value));
       }
     });
@@ -148,7 +157,18 @@ public record ServerSettings(SortedMap<String, String> values) {
   }
 
   List<String> masterArguments() {
+    List<String> arguments = new ArrayList<>();
     String interval = values.get(MasterCommand.BACKUP_EVERY);
-    return interval == null ? List.of() : List.of("--" + MasterCommand.BACKUP_EVERY, interval);
+    if (interval != null) {
+      arguments.addAll(List.of("--" + MasterCommand.BACKUP_EVERY, interval));
+    }
+    if (busy()) {
+      arguments.add("--" + BusyWorkload.NAME);
+    }
+    return arguments;
+  }
+
+  boolean busy() {
+    return Boolean.parseBoolean(values.get(BusyWorkload.NAME));
   }
 }

@@ -7,6 +7,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.server.BusyWorkload;
 import dev.ashlar.launcher.server.HttpOption;
 import dev.ashlar.launcher.server.ServerArguments;
 import dev.ashlar.protocol.Policy;
@@ -36,7 +37,7 @@ public final class UpCommand implements CliCommand {
 
   @Override
   public String arguments() {
-    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--s3] [--detach]";
+    return "[--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--s3] [--busy] [--detach]";
   }
 
   @Override
@@ -50,6 +51,8 @@ public final class UpCommand implements CliCommand {
     increased later. Other chunk server settings apply to each server when it next starts.
         --secure creates a CA in D/ca and credentials in D/credentials, and stays on for later starts.
         Each 'up' renews the certificates that expire within 90 days.
+    --busy is for trials on a cluster that is in use. Its quota on / makes 'mount --writeback' synchronous
+    until 'bin/ashlar quota rm /'.
     """;
   }
 
@@ -141,6 +144,9 @@ public final class UpCommand implements CliCommand {
       }
       cluster = new LocalCluster(directory, settings, in.terminal());
       started = cluster.start(in.has("detach"));
+      if (in.has(BusyWorkload.NAME)) {
+        cluster.makeBusy();
+      }
       cluster.startS3(in.has("s3"));
     }
     return cluster.supervise(started);

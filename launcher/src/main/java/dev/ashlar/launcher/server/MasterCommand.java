@@ -161,6 +161,8 @@ public final class MasterCommand implements CliCommand {
         ServerArguments.flag(
             "accept-torn-end",
             "start although the end of the log is unreadable; only if a power failure left no majority"));
+    options.addOption(
+        ServerArguments.flag(BusyWorkload.NAME, "for trials: run the clients of 'up --busy'"));
     return options;
   }
 
@@ -176,8 +178,7 @@ public final class MasterCommand implements CliCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
-    Duration repackEvery = repackEvery(a);
-    Duration backupEvery = backupEvery(a);
+    Start start = prepare(a, config);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     String description = "Master " + config.name();
     return ServerRunner.serve(
@@ -185,21 +186,30 @@ public final class MasterCommand implements CliCommand {
         description,
         () ->
             HttpOption.serve(
-                http,
-                config.credentials(),
-                monitor -> start(config, repackEvery, backupEvery, description, monitor)));
+                http, config.credentials(), monitor -> serve(start.start(), description, monitor)));
   }
 
-  private static RunningMaster start(
-      MasterConfig config,
-      Duration repackEvery,
-      Duration backupEvery,
-      String description,
-      @Nullable Monitor monitor)
-      throws IOException {
-    RunningMaster master = RunningMaster.start(config, repackEvery, backupEvery);
+  /** Starts a master whose arguments have been checked. */
+  @FunctionalInterface
+  public interface Start {
+    RunningMaster start() throws IOException;
+  }
+
+  /** Reads the settings of the background jobs. */
+  public static Start prepare(ServerArguments a, MasterConfig config) throws UsageException {
+    Duration repackEvery = repackEvery(a);
+    Duration backupEvery = backupEvery(a);
+    boolean busy = a.on(BusyWorkload.NAME);
+    return () -> {
+      RunningMaster master = RunningMaster.start(config, repackEvery, backupEvery);
+      return busy ? master.busy() : master;
+    };
+  }
+
+  private static RunningMaster serve(
+      RunningMaster master, String description, @Nullable Monitor monitor) throws IOException {
     if (monitor != null) {
-      monitor.addMaster(config, master.server());
+      monitor.addMaster(master.config(), master.server());
     }
     var _ =
         master

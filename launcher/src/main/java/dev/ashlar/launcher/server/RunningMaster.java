@@ -11,6 +11,7 @@ import dev.ashlar.protocol.RealWorld;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /** A running master together with the background jobs that it runs while it leads. */
@@ -62,6 +63,14 @@ public record RunningMaster(MasterConfig config, MasterServer server, List<Leade
       throw ServerRunner.explainBindFailure(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
     }
+  }
+
+  /** Returns this master, which from now on also runs the clients of {@code up --busy}. */
+  public RunningMaster busy() {
+    return new RunningMaster(
+        config,
+        server,
+        Stream.concat(tasks.stream(), Stream.of(BusyWorkload.clients(server, config))).toList());
   }
 
   @Override

@@ -1,0 +1,36 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.message.Attr;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("extended")
+class BusyClusterTest {
+  @Test
+  void upMakesAClusterBusyOnceAndForAllLaterStarts() throws IOException {
+    try (LocalCluster cluster = LocalCluster.startEmpty(1, 2, "mirror-2");
+        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      assertTrue(cluster.tryUp(List.of("--busy")).err().contains("before using --busy"));
+      cluster.down();
+      cluster.up(List.of("--busy"));
+      cluster.up(List.of("--busy"));
+      assertEquals(1, fs.snapshots().list(Attr.ROOT).size());
+      assertEquals("/", fs.quotas().list().getFirst().path());
+      assertEquals(1, fs.admin().protection().pins().size());
+      long volume = fs.resolve("/.volumes/busy").attr().inode();
+      assertTrue(fs.leaseHolder(volume).isPresent());
+
+      cluster.down();
+      cluster.up();
+      fs.breakLease(volume);
+      InProcessCluster.await("the volume's writer", () -> fs.leaseHolder(volume).isPresent());
+    }
+  }
+}

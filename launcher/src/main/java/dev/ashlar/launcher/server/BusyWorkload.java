@@ -1,0 +1,112 @@
+package dev.ashlar.launcher.server;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ChangeWatcher;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.launcher.maintenance.LeaderTask;
+import dev.ashlar.master.backup.BackupFile;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes a trial cluster look like one in use. {@link #prepare} stores a volume, a quota, a snapshot
+ * and a backup pin. The leading master runs the {@link #clients}, which therefore need no process
+ * of their own and return after a failover.
+ */
+@NullMarked
+public final class BusyWorkload {
+  /** The name of the flag, the volume and the snapshot. */
+  public static final String NAME = "busy";
+
+  private static final Logger LOG = LoggerFactory.getLogger(BusyWorkload.class);
+  private static final VolumeName VOLUME = new VolumeName(NAME, "");
+  private static final long VOLUME_BYTES = 16 << 20;
+  private static final long BACKUP_ID = 1;
+  private static final long QUOTA = 1L << 60;
+  private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private BusyWorkload() {}
+
+  /** Creates the missing parts, and returns once the clients run. Needs an admin's connection. */
+  public static void prepare(AshlarFileSystem fs) throws IOException {
+    Volumes volumes = volumes(fs);
+    if (!volumes.names().contains(VOLUME)) {
+      volumes.create(VOLUME, VOLUME_BYTES, "");
+    }
+    if (fs.quotas().usage(Attr.ROOT, false).quotas().isEmpty()) {
+      fs.quotas().set(Attr.ROOT, QUOTA, QUOTA);
+    }
+    if (fs.snapshots().list(Attr.ROOT).stream().noneMatch(s -> s.name().equals(NAME))) {
+      var _ = fs.snapshots().create(Attr.ROOT, NAME);
+    }
+    var _ = // reading a backup pins its data
+        BackupFile.write(
+            OutputStream.nullOutputStream(),
+            page ->
+                fs.admin()
+                    .recovery(
+                        new RecoveryRequest.ReadBackup(BACKUP_ID, page),
+                        RecoveryReply.BackupPage.class));
+    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    while (fs.leaseHolder(volumes.identity(VOLUME)).isEmpty()) {
+      if (System.nanoTime() - deadline > 0 || !pause(POLL.dividedBy(10))) {
+        throw new FailedException("The leading master has not attached the volume " + NAME);
+      }
+    }
+  }
+
+  /** Watches the whole tree and keeps the volume attached while this master leads. */
+  public static LeaderTask clients(MasterServer master, MasterConfig config) {
+    return new LeaderTask(master, config, NAME, POLL, (fs, proceed) -> () -> run(fs, proceed));
+  }
+
+  private static Duration run(AshlarFileSystem fs, BooleanSupplier proceed) {
+    Volumes volumes = volumes(fs);
+    try {
+      if (volumes.names().contains(VOLUME)) {
+        try (PosixFileSystem posix = new PosixFileSystem(fs);
+            ChangeWatcher watcher = posix.watch(Attr.ROOT, ChangeWatcher.Scope.TREE, false);
+            AttachedVolume volume = volumes.attach(VOLUME, () -> VOLUME_BYTES)) {
+          while (proceed.getAsBoolean() && !volume.isFenced() && pause(POLL)) {
+            var _ = watcher.poll(Duration.ofSeconds(1));
+          }
+        }
+      }
+    } catch (AshlarException e) {
+      LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
+    }
+    return POLL;
+  }
+
+  /** Returns false if the thread was interrupted. */
+  private static boolean pause(Duration time) {
+    try {
+      Thread.sleep(time);
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  private static Volumes volumes(AshlarFileSystem fs) {
+    return new Volumes(fs, RealWorld.INSTANCE, "ashlar up --" + NAME, TIMEOUT);
+  }
+}
