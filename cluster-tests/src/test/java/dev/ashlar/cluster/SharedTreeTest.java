@@ -1,0 +1,250 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.nio.AshlarFileSystemProvider;
+import dev.ashlar.cluster.TreeModel.Outcome;
+import dev.ashlar.cluster.TreeOperation.Access;
+import dev.ashlar.cluster.TreeOperation.Kind;
+import dev.ashlar.cluster.TreeWorkload.Actor;
+import dev.ashlar.launcher.server.BusyWorkload;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.http.HttpServer;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.file.FileSystem;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Drives one tree through all interfaces of a busy, secure cluster. A step is a few calls, after
+ * which every interface must show the {@link TreeModel}.
+ */
+@Tag("extended")
+@NullMarked
+class SharedTreeTest {
+  private static final Duration DURATION = Duration.ofMinutes(Long.getLong("ashlar.minutes", 1));
+  private static final String WRITE_BACK = "mount --writeback";
+
+  /** Generous, because the documented half second is not asserted here. */
+  private static final Duration MOUNT_LAG = Duration.ofSeconds(5);
+
+  /** A run goes on until all cases have occurred, but for no more steps than this. */
+  private static final int MAX_STEPS_TO_COVER = 500;
+
+  private static final int DELEGATED_INODES = 65_536;
+
+  @TempDir private Path dir;
+  private final Seed seed = Seed.of(SharedTreeTest.class);
+  private final Random random = seed.random();
+  private final TreeModel model = new TreeModel();
+  private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+  private final List<Actor> actors = new ArrayList<>();
+  private final List<String> history = new ArrayList<>();
+  private InProcessCluster cluster;
+  private AshlarFileSystem admin;
+
+  @BeforeEach
+  void start() throws IOException {
+    VolumeRig.require("root and FUSE", "[ $UID = 0 -a -w /dev/fuse ]");
+    cluster = own(new InProcessCluster(dir, 1, 3));
+    cluster.secure();
+    cluster.start();
+    admin = own(cluster.connect());
+    for (String top : TreeModel.TOP) {
+      admin.mkdirs(TreeDriver.ROOT + top, 0755);
+    }
+    admin.setattr(inode(TreeModel.HOME), AttrChange.NONE.uid(TreeModel.USER));
+
+    PeerIdentity client = PeerIdentity.of("client", IdentityRole.CLIENT);
+    connect(Access.ADMIN, PeerIdentity.of("operator", IdentityRole.ADMIN));
+    connect(Access.USER, client.withUser(TreeModel.USER, TreeModel.USER));
+    connect(Access.PATH, client.withPath(TreeDriver.ROOT + TreeModel.HOME));
+    connect(Access.READ_ONLY, client.withReadOnly(true));
+    serveS3(own(cluster.connect(cluster.issue(client))));
+    mount("mount", cluster.issueDirectory(client));
+    mount(WRITE_BACK, cluster.issueDirectory(client));
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (!resources.isEmpty()) {
+      try (var _ = resources.removeLast()) {
+        stop();
+      }
+    }
+  }
+
+  private <T extends AutoCloseable> T own(T resource) {
+    resources.push(resource);
+    return resource;
+  }
+
+  private void add(String name, Access access, TreeDriver driver) {
+    actors.add(new Actor(name, access, own(driver)));
+  }
+
+  private long inode(String path) throws IOException {
+    return admin.resolve(TreeDriver.ROOT + path).attr().inode();
+  }
+
+  private void connect(Access access, PeerIdentity identity) throws IOException {
+    String credentials = cluster.issueDirectory(identity).toString();
+    FileSystem nio =
+        new AshlarFileSystemProvider()
+            .newFileSystem(
+                URI.create("ashlar://" + cluster.address() + "/"),
+                Map.of("credentials", credentials));
+    add("java.nio", access, new PathDriver(nio.getPath(TreeDriver.ROOT), nio));
+    add("Hadoop", access, new HadoopDriver(cluster.address(), credentials));
+    add("command", access, new CommandDriver(cluster.address(), credentials, dir.resolve("put")));
+  }
+
+  private void serveS3(AshlarFileSystem host) throws IOException {
+    S3Gateway.Settings settings =
+        new S3Gateway.Settings(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            TreeModel.parent(TreeDriver.ROOT),
+            "",
+            null,
+            Duration.ofDays(1),
+            HttpServer.Limits.DEFAULT);
+    int port =
+        own(new S3Gateway(host, settings, InstantSource.system(), (_, _, _, _) -> {})).port();
+    for (Access access : List.of(Access.ADMIN, Access.READ_ONLY, Access.OTHER_BUCKET)) {
+      var key =
+          admin
+              .accessKeys()
+              .create(
+                  "key-" + actors.size(),
+                  List.of(access == Access.OTHER_BUCKET ? "other" : TreeDriver.BUCKET),
+                  access == Access.READ_ONLY);
+      add("S3", access, new S3Driver(S3GatewayTest.connect("127.0.0.1:" + port, key)));
+    }
+  }
+
+  private void mount(String command, Path credentials) throws IOException {
+    Path point = Files.createTempDirectory(dir, "mount");
+    List<String> words = new ArrayList<>(List.of(command.split(" ", -1)));
+    words.addAll(List.of(point.toString(), "--path=" + TreeDriver.ROOT));
+    words.addAll(List.of("--credentials=" + credentials, "--log=" + point + ".log"));
+    cluster.run(words.toArray(String[]::new)).mustSucceed();
+    List<String> umount = List.of("umount", "-cfl", point.toString());
+    add(command, Access.ADMIN, new PathDriver(point, () -> Shell.run(VolumeRig.LIMIT, umount)));
+  }
+
+  @Test
+  void everyInterfaceShowsTheModel() throws IOException {
+    TreeWorkload workload = new TreeWorkload(random, model, actors);
+    long start = System.nanoTime();
+    int steps = 0;
+    try {
+      while (System.nanoTime() - start < DURATION.toNanos()
+          || (!workload.missing().isEmpty() && steps < MAX_STEPS_TO_COVER)) {
+        history.add("step " + steps);
+        if (steps % 20 == 0) {
+          BusyWorkload.prepare(admin);
+        } else if (steps % 20 == 5) {
+          admin.quotas().set(Attr.ROOT, 0, 0); // nothing is delegated below a quota
+        }
+        step(workload);
+        verify();
+        steps++;
+      }
+    } catch (IOException | RuntimeException | AssertionError e) {
+      throw new AssertionError(
+          String.join("\n", history) + "\nfailed with -Dashlar.seed=" + seed.value() + ": " + e, e);
+    }
+    System.out.println("SharedTreeTest: " + steps + " steps");
+    assertEquals(Set.of(), workload.missing(), "cases that never occurred");
+    assertTrue(admin.mkdirs("/last", 0755).inode() > DELEGATED_INODES, "no delegation was granted");
+  }
+
+  /** A mount only starts a step, because its cache may lag behind the calls of others. */
+  private void step(TreeWorkload workload) throws IOException {
+    List<String> names = actors.stream().map(Actor::name).distinct().toList();
+    String first = workload.pick(names);
+    for (int calls = 1 + random.nextInt(6); calls > 0; calls--) {
+      call(workload.next(actors.stream().filter(actor -> actor.name().equals(first)).toList()));
+    }
+    for (int calls = random.nextInt(3); calls > 0; calls--) {
+      call(workload.next(actors.stream().filter(actor -> !actor.isMount()).toList()));
+    }
+  }
+
+  private void call(TreeWorkload.Call call) throws IOException {
+    TreeOperation op = call.op();
+    Outcome outcome = call.prediction().outcome();
+    history.add("  " + call.actor() + ": " + op + " -> " + outcome);
+    if (outcome == Outcome.DONE) {
+      call.actor().driver().apply(op);
+    } else {
+      history.add("    " + assertThrows(IOException.class, () -> call.actor().driver().apply(op)));
+    }
+    call.prediction().effect().run();
+    if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
+      model.nameNewestSnapshot(
+          op.path(), admin.snapshots().list(inode(op.path())).getLast().name());
+    }
+  }
+
+  /** The order is random, because only the first reader meets a mount's queue. */
+  private void verify() throws IOException {
+    List<Actor> readers = new ArrayList<>(actors);
+    readers.removeIf(a -> a.access() == Access.PATH || a.access() == Access.OTHER_BUCKET);
+    Collections.shuffle(readers, random);
+    Set<String> asked = new TreeSet<>();
+    for (Actor reader : readers) {
+      if (asked.add(reader.name())) {
+        history.add("  reading through " + reader);
+        if (reader.isMount()) {
+          Await.until("the mount shows the model", MOUNT_LAG, () -> showsModel(reader));
+        } else {
+          showsModel(reader);
+        }
+        history.removeLast();
+      }
+    }
+  }
+
+  private boolean showsModel(Actor reader) throws IOException {
+    Map<String, String> expected = new TreeMap<>(model.view());
+    expected.remove("");
+    Map<String, String> shown = reader.driver().view(model.roots());
+    if (!shown.equals(expected)) {
+      Map<String, String> surplus = new TreeMap<>(shown);
+      surplus.entrySet().removeAll(expected.entrySet());
+      expected.entrySet().removeAll(shown.entrySet());
+      throw new IOException("It shows " + surplus + " instead of " + expected);
+    }
+    return true;
+  }
+}
