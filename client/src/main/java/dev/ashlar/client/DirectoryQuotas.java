@@ -2,8 +2,8 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -30,7 +30,7 @@ public final class DirectoryQuotas {
 
   /** Whether a quota is the reason for a failure. */
   public static boolean isExceeded(IOException failure) {
-    return ErrorReply.isCause(ErrorReply.QUOTA_EXCEEDED, failure);
+    return ErrorReason.QUOTA_EXCEEDED.isCauseOf(failure);
   }
 
   /**

@@ -7,7 +7,8 @@ import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -145,10 +146,16 @@ public final class ObjectStore {
           .submit(new ObjectCommand.Remove(bucket, key, condition), MasterReply.Done.class);
       return true;
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
+      if (e.isMissing(bucket)) {
+        return false;
       }
-      return false;
+      if (e.reason() == ErrorReason.NO_SUCH_INODE) {
+        FeatureLevel.require(
+            services.level().current(),
+            FeatureLevel.OBJECT_EVENTS,
+            "Deleting the last object below a prefix while a mount or a volume is in use");
+      }
+      throw e;
     }
   }
 }

@@ -267,7 +267,7 @@ public final class PosixFileSystem implements Closeable {
       Attr unchanged = confirmRedundant(command);
       return unchanged != null ? unchanged : submit(command);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
+      if (!e.isMissing(command.inode())) {
         throw e;
       }
       return files.setIfDeleted(command).orElseThrow(() -> e);

@@ -15,7 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkRequest;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -143,7 +143,7 @@ class HostileWireTest {
     byte[] header = RecordCodec.encodeMessage(request);
     byte[] payload = new byte[random.nextInt(3) * 100];
     for (byte[] each : List.of(header, fuzz.changed(header))) {
-      if (stranger.ask(each, payload) instanceof ErrorReply e && e.code() == ErrorCode.INTERNAL) {
+      if (stranger.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
         throw new AssertionError(e.detail() + ": " + request + ", seed " + fuzz.seed());
       }
     }

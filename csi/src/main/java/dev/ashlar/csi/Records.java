@@ -57,10 +57,12 @@ record Records(AshlarFileSystem fs, String table) {
   }
 
   void remove(String key) throws AshlarException {
+    long directory = 0;
     try {
-      fs.unlink(fs.resolve(directory()).attr().inode(), key);
+      directory = fs.resolve(directory()).attr().inode();
+      fs.unlink(directory, key);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
+      if (!e.isMissing(directory)) {
         throw e;
       }
     }

@@ -230,7 +230,7 @@ final class Names {
       if (e.code() == ErrorCode.NOT_EMPTY && recursive) {
         throw new IOException(path + ": " + e.getMessage(), e);
       }
-      if (e.code() != ErrorCode.NOT_FOUND) {
+      if (!e.isMissing(found.parent())) {
         throw e;
       }
       return false;
@@ -251,7 +251,7 @@ final class Names {
     try {
       fs.rename(found.parent(), found.name(), found.parent(), aside, true, false);
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
+      if (!e.isMissing(found.parent())) {
         throw e;
       }
       return;

@@ -4,7 +4,7 @@ import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.ErrorReason;
 import java.io.IOException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,8 +36,7 @@ final class ErrorNumbers {
       case INVALID -> Errno.EINVAL;
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
-      case PERMISSION ->
-          ErrorReply.isCause(ErrorReply.READ_ONLY_SNAPSHOT, e) ? Errno.EROFS : Errno.EACCES;
+      case PERMISSION -> ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) ? Errno.EROFS : Errno.EACCES;
       case NO_SPACE -> DirectoryQuotas.isExceeded(e) ? Errno.EDQUOT : Errno.ENOSPC;
       case CONFLICT -> Errno.EBUSY;
       case NO_ATTRIBUTE -> Errno.ENODATA;

@@ -1,20 +1,32 @@
 package dev.ashlar.protocol;
 
+import dev.ashlar.protocol.ReleasedErrors.Explanation;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** A failed operation, with an {@link ErrorCode} and a one-sentence message for the user. */
 public final class AshlarException extends IOException {
   private static final long serialVersionUID = 1L;
   private final ErrorCode code;
+  private final transient @Nullable Explanation explanation;
 
   public AshlarException(ErrorCode code, String message) {
     super(message);
     this.code = code;
+    explanation = null;
   }
 
+  /** Takes over the reason of a cause that has the same code. */
   public AshlarException(ErrorCode code, String message, Throwable cause) {
     super(message, cause);
     this.code = code;
+    explanation = cause instanceof AshlarException e && e.code == code ? e.explain() : null;
+  }
+
+  public AshlarException(ErrorCode code, String message, ErrorReason reason, String argument) {
+    super(message);
+    this.code = code;
+    explanation = new Explanation(reason, argument);
   }
 
   /** Never null, unlike that of other exceptions. */
@@ -25,5 +37,27 @@ public final class AshlarException extends IOException {
 
   public ErrorCode code() {
     return code;
+  }
+
+  public ErrorReason reason() {
+    return explain().reason();
+  }
+
+  /** What the {@link #reason} refers to; empty for most. */
+  public String argument() {
+    return explain().argument();
+  }
+
+  private Explanation explain() {
+    return explanation == null ? ReleasedErrors.explain(code, getMessage()) : explanation;
+  }
+
+  /**
+   * Whether the request failed because its inode, or the name that it gave in that directory, does
+   * not exist. The code NOT_FOUND alone may be about something else.
+   */
+  public boolean isMissing(long inode) {
+    return reason() == ErrorReason.NO_SUCH_NAME
+        || (reason() == ErrorReason.NO_SUCH_INODE && argument().equals(Long.toString(inode)));
   }
 }

@@ -20,6 +20,12 @@ public final class FeatureLevel {
   /** Adds the guards on shared data, on directory settings and on the cluster's own directories. */
   public static final int GUARDS = 5;
 
+  /** Stored replies have an {@link ErrorReason}. */
+  public static final int ERROR_REASONS = 5;
+
+  /** The change log has every change of an object. */
+  public static final int OBJECT_EVENTS = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

@@ -1,9 +1,6 @@
 package dev.ashlar.protocol;
 
 import java.util.Optional;
-import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Stand-ins for a policy while too few disks are reachable for it. Their blocks are one cell
@@ -12,11 +9,6 @@ import java.util.regex.Pattern;
  */
 public final class NarrowPolicy {
   private static final String OFFER = "Writes are only possible with the narrower code ";
-  private static final Pattern OFFER_PATTERN = Pattern.compile(OFFER + "([a-z0-9-]+): ");
-
-  /** The client library passes an offer on as CONFLICT: the data must be written again. */
-  private static final Set<ErrorCode> OFFER_CODES =
-      Set.of(ErrorCode.UNAVAILABLE, ErrorCode.NO_SPACE, ErrorCode.RETRY, ErrorCode.CONFLICT);
 
   private NarrowPolicy() {}
 
@@ -40,14 +32,16 @@ public final class NarrowPolicy {
    */
   public static AshlarException offer(Policy narrow, AshlarException failure) {
     return new AshlarException(
-        failure.code(), OFFER + narrow + ": " + failure.getMessage(), failure);
+        failure.code(),
+        OFFER + narrow + ": " + failure.getMessage(),
+        ErrorReason.NARROW_CODE,
+        narrow.toString());
   }
 
   /** The policy that an {@link #offer} names; empty for other errors. */
   public static Optional<Policy> offeredBy(AshlarException e) {
-    Matcher offer = OFFER_PATTERN.matcher(String.valueOf(e.getMessage()));
-    return OFFER_CODES.contains(e.code()) && offer.lookingAt()
-        ? Optional.of(Policy.parse(offer.group(1)))
+    return e.reason() == ErrorReason.NARROW_CODE
+        ? Optional.of(Policy.parse(e.argument()))
         : Optional.empty();
   }
 }

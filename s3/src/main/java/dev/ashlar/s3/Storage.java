@@ -66,7 +66,7 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
       }
     } catch (AshlarException e) {
       // A deletion that came between counts as the later change.
-      if (e.code() != ErrorCode.NO_ATTRIBUTE && e.code() != ErrorCode.NOT_FOUND) {
+      if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(inode)) {
         throw e;
       }
     }

@@ -3,7 +3,7 @@ package dev.ashlar.simulation;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.rpc.RpcHandler;
@@ -315,7 +315,7 @@ final class SimNetwork {
     /** Sends the server's reply back. */
     void answered(Message message, byte[] payload) {
       unregister();
-      if (message instanceof ErrorReply e && e.code() == ErrorCode.INTERNAL) {
+      if (message instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
         scheduler.fail(
             new Violation(packet.to() + " answers " + requestName + " with a bug: " + e.detail()));
       }
@@ -337,8 +337,8 @@ final class SimNetwork {
       scheduler.trace().note(scheduler.nowNs());
       scheduler.trace().note(bytes.length * 31L + payload.length);
       Message message = decode(bytes);
-      if (message instanceof ErrorReply e) {
-        error(e.code(), e.detail());
+      if (message instanceof Failure e) {
+        answer.completeExceptionally(e.exception());
         return;
       }
       ByteBuf memory = Unpooled.EMPTY_BUFFER;

@@ -235,7 +235,9 @@ final class Catalog {
     try {
       fs.removexattr(inode, name);
     } catch (AshlarException e) {
-      rethrowUnlessMissing(e);
+      if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(inode)) {
+        throw e;
+      }
     }
   }
 

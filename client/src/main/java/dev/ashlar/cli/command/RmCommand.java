@@ -171,7 +171,7 @@ public final class RmCommand implements CliCommand {
         }
         progress.file();
       } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND) {
+        if (!e.isMissing(parent)) {
           throw e;
         }
       }

@@ -5,7 +5,6 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.io.IOException;
@@ -67,11 +66,13 @@ public final class PolicyChange {
     if (attr.type() == FileType.FILE) {
       progress.expect(1, attr.size());
       if (!attr.policy().equals(policy)) {
-        tasks.start(node.path(), () -> unlessRemoved(() -> files.setPolicy(attr.inode(), policy)));
+        tasks.start(
+            node.path(), () -> unlessRemoved(attr, () -> files.setPolicy(attr.inode(), policy)));
       }
     } else if (attr.isDirectory() && !attr.policy().isEmpty() && !attr.policy().equals(policy)) {
       tasks.start(
-          node.path(), () -> unlessRemoved(() -> files.setDirectoryPolicy(attr.inode(), policy)));
+          node.path(),
+          () -> unlessRemoved(attr, () -> files.setDirectoryPolicy(attr.inode(), policy)));
     }
   }
 
@@ -125,11 +126,11 @@ public final class PolicyChange {
     }
   }
 
-  private static void unlessRemoved(Tasks.Task task) throws IOException {
+  private static void unlessRemoved(Attr file, Tasks.Task task) throws IOException {
     try {
       task.run();
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
+      if (!e.isMissing(file.inode())) {
         throw e;
       }
     }

@@ -14,10 +14,10 @@ import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -220,7 +220,7 @@ public final class JournalGate {
    */
   public CompletableFuture<Message> after(Command command, Message reply) {
     if (command instanceof TreeCommand.CreateSnapshot m
-        && reply instanceof ErrorReply e
+        && reply instanceof Failure e
         && e.code() == ErrorCode.RETRY) {
       return afterFolds(t -> SnapshotFence.journalsBelow(t, m.directory()), reply);
     }

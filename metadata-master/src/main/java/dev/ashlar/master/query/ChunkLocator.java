@@ -187,7 +187,7 @@ public final class ChunkLocator {
           new JournalReply.JournalOpened(forWriting(j.place(), view, tokens));
       case ExtentReply.FilesCommitted c ->
           new ExtentReply.FilesCommitted(
-              c.outcomes(), c.usage(), forWriting(c.next(), view, tokens));
+              c.outcomes(), c.usage(), forWriting(c.next(), view, tokens), c.reasons());
       case Committed c -> new Committed(c.attr(), c.usage(), forWriting(c.next(), view, tokens));
       default -> reply;
     };

@@ -19,9 +19,9 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -168,7 +168,7 @@ final class Authorizer {
 
   /** Logs the denials in a reply. */
   void logDenials(RpcRequest r, @Nullable Message reply) {
-    if (reply instanceof ErrorReply e && e.code() == ErrorCode.PERMISSION) {
+    if (reply instanceof Failure e && e.code() == ErrorCode.PERMISSION) {
       audit.denial(r, e.detail());
     } else if (reply instanceof MasterReply.Packed packed && r.identity() != null) {
       packed.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));

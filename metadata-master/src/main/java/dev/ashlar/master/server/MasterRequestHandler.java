@@ -15,9 +15,9 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
+import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.List;
@@ -347,8 +348,8 @@ final class MasterRequestHandler implements RpcHandler {
               authorizer.logDenials(r, reply);
               if (failure != null) {
                 fail(r, asUnknownOutcome(Metadata.toClientError(failure)), node);
-              } else if (reply instanceof ErrorReply e) {
-                r.fail(e.code(), e.detail());
+              } else if (reply instanceof Failure e) {
+                r.fail(e.exception());
               } else {
                 finish(
                     r,
@@ -445,8 +446,8 @@ final class MasterRequestHandler implements RpcHandler {
     if (e.code() == ErrorCode.NOT_LEADER && node != null) {
       notLeader(r, node);
     } else {
-      authorizer.logDenials(r, new ErrorReply(e.code(), e.getMessage()));
-      r.fail(e.code(), String.valueOf(e.getMessage()));
+      authorizer.logDenials(r, TypedError.of(e));
+      r.fail(e);
     }
   }
 

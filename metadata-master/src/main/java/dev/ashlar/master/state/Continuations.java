@@ -13,9 +13,12 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TypedError;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -28,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public final class Continuations {
-  public static final ErrorReply UNFINISHED =
-      new ErrorReply(ErrorCode.RETRY, ErrorReply.IN_PROGRESS);
+  public static final Failure UNFINISHED =
+      new TypedError(ErrorCode.RETRY, ErrorReply.IN_PROGRESS, ErrorReason.IN_PROGRESS, "");
 
   private Continuations() {}
 

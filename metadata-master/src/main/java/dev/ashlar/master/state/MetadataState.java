@@ -61,7 +61,7 @@ public final class MetadataState {
    *
    * @param timeNs the time of the log entry; raised to that of the previous command if it is
    *     earlier
-   * @return a MasterReply or ErrorReply. Its chunk locations have disks but no addresses or valid
+   * @return a MasterReply or Failure. Its chunk locations have disks but no addresses or valid
    *     tokens; see {@code ChunkLocator#completeReply}
    * @throws RuntimeException only for a bug or a broken store; the transaction must then not be
    *     committed and the process must stop
@@ -109,7 +109,7 @@ public final class MetadataState {
     } catch (Refusal refusal) {
       changes.rollBack();
       changes = begin.get();
-      reply = refusal.reply();
+      reply = refusal.reply(changes);
     }
     changes.accept();
     after.accept(changes, reply);

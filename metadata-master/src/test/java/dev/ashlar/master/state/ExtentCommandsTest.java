@@ -21,7 +21,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
@@ -40,6 +39,7 @@ import dev.ashlar.protocol.message.ExtentReply.Usage;
 import dev.ashlar.protocol.message.ExtentRequest.ListChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.ListFileCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.util.Arrays;
@@ -113,9 +113,7 @@ final class ExtentCommandsTest {
   @Test
   void level1NamesTheUpgradeCommand() {
     assertTrue(
-        x.ask(ErrorReply.class, new SetFilePolicy(inode, CODED))
-            .detail()
-            .contains("ashlar upgrade"));
+        x.ask(Failure.class, new SetFilePolicy(inode, CODED)).detail().contains("ashlar upgrade"));
   }
 
   @Test

@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -177,8 +178,8 @@ class PermissionsTest {
                 ? ExtentWorld.commit(stage(caller), 0, List.of(), List.of(), name)
                 : new CommitFiles(
                     0, 0, 0, List.of(), List.of(empty), ExtentCommand.Allocation.NONE));
-    return reply instanceof ErrorReply refusal
-        ? new MasterReply.PackedOutcome(null, refusal)
+    return reply instanceof Failure refusal
+        ? new MasterReply.PackedOutcome(null, new ErrorReply(refusal.code(), refusal.detail()))
         : ((ExtentReply.FilesCommitted) reply).outcomes().getFirst();
   }
 
@@ -381,7 +382,7 @@ class PermissionsTest {
   }
 
   private boolean may(Caller caller, long inode, int rights) {
-    return !(query(caller, new SecurityRequest.CheckAccess(inode, rights)) instanceof ErrorReply);
+    return !(query(caller, new SecurityRequest.CheckAccess(inode, rights)) instanceof Failure);
   }
 
   @Test
@@ -473,7 +474,7 @@ class PermissionsTest {
 
   private Message ok(Caller caller, Command command) {
     Message reply = send(caller, command);
-    assertFalse(reply instanceof ErrorReply, reply::toString);
+    assertFalse(reply instanceof Failure, reply::toString);
     return reply;
   }
 

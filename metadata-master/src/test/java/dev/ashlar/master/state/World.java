@@ -21,7 +21,7 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
@@ -150,7 +150,7 @@ final class World implements AutoCloseable {
   static void refused(ErrorCode code, Message reply) {
     assertEquals(
         code,
-        assertInstanceOf(ErrorReply.class, reply, () -> "expected " + code + " but got " + reply)
+        assertInstanceOf(Failure.class, reply, () -> "expected " + code + " but got " + reply)
             .code());
   }
 

@@ -1,17 +1,13 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.Objects;
 import java.util.stream.Stream;
 
-/**
- * The reply to a failed request.
- *
- * @param detail a one-sentence message; for NOT_LEADER the leader's client address as host:port, or
- *     empty
- */
+/** A failure without a reason; see {@link TypedError}. */
 @Tag(1)
-public record ErrorReply(ErrorCode code, String detail) implements Message {
+public record ErrorReply(ErrorCode code, String detail) implements Failure {
   /** Starts the detail of a RETRY while the masters work through a large command in steps. */
   public static final String IN_PROGRESS = "A large change is being applied";
 
@@ -23,7 +19,17 @@ public record ErrorReply(ErrorCode code, String detail) implements Message {
   /** Starts the detail of the PERMISSION that answers a change inside a snapshot. */
   public static final String READ_ONLY_SNAPSHOT = "A snapshot is read-only";
 
-  /** Whether a failure, or one of its causes, has a detail with this start. */
+  @Override
+  public AshlarException exception() {
+    return new AshlarException(code, detail);
+  }
+
+  /**
+   * Whether a failure, or one of its causes, has a detail with this start.
+   *
+   * @deprecated use {@link dev.ashlar.protocol.ErrorReason#isCauseOf}
+   */
+  @Deprecated
   public static boolean isCause(String start, Throwable failure) {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
         .anyMatch(cause -> String.valueOf(cause.getMessage()).startsWith(start));

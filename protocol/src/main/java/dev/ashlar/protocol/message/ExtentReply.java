@@ -61,11 +61,28 @@ public sealed interface ExtentReply extends MasterReply.Content {
    * @param outcomes one for each file of a {@link CommitFiles}, in order
    * @param usage that of the only file; null for a pack
    * @param next the newly staged chunks; empty if none were requested or could be placed
+   * @param reasons the {@link TypedError#reasonNumber} of each outcome; empty before level 5
    */
   @Tag(3011)
   record FilesCommitted(
-      List<MasterReply.PackedOutcome> outcomes, @Nullable Usage usage, List<ChunkPlace> next)
+      List<MasterReply.PackedOutcome> outcomes,
+      @Nullable Usage usage,
+      List<ChunkPlace> next,
+      int[] reasons)
       implements ExtentReply {
+    public FilesCommitted(
+        List<MasterReply.PackedOutcome> outcomes, @Nullable Usage usage, List<ChunkPlace> next) {
+      this(outcomes, usage, next, new int[0]);
+    }
+
+    /** Why the file at an index was refused; null if it was committed. */
+    public @Nullable Failure refusal(int index) {
+      ErrorReply refusal = outcomes.get(index).refusal();
+      return refusal == null || index >= reasons.length
+          ? refusal
+          : new TypedError(refusal.code(), refusal.detail(), reasons[index], "");
+    }
+
     /** The reply to a commit that is not a pack. */
     public static FilesCommitted of(Attr attr, Usage usage, List<ChunkPlace> next) {
       return new FilesCommitted(List.of(new MasterReply.PackedOutcome(attr, null)), usage, next);

@@ -29,7 +29,7 @@ public sealed interface NodeReply extends MasterReply.Node {
     /** The reply to the query, or its error. */
     public MasterReply get() throws AshlarException {
       if (notFound != null) {
-        throw new AshlarException(notFound.code(), notFound.detail());
+        throw notFound.exception();
       }
       return reply == null ? new MasterReply.Done() : reply;
     }

@@ -3,7 +3,7 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -267,9 +267,9 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
       payload.release();
       throw e;
     }
-    if (reply.message() instanceof ErrorReply error) {
+    if (reply.message() instanceof Failure error) {
       reply.close();
-      request.fail(error.code(), error.detail());
+      request.fail(error.exception());
     } else {
       request.complete(reply);
     }
@@ -279,8 +279,8 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     AshlarException cause;
     try {
       cause =
-          RecordCodec.decodeMessage(ByteBuffer.wrap(header)) instanceof ErrorReply error
-              ? new AshlarException(error.code(), error.detail())
+          RecordCodec.decodeMessage(ByteBuffer.wrap(header)) instanceof Failure error
+              ? error.exception()
               : new AshlarException(
                   ErrorCode.UNAVAILABLE, slot + " refused the connection without a reason");
     } catch (DecodeException e) {

@@ -3,6 +3,7 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -139,7 +140,7 @@ final class ServerRequest implements RpcRequest {
           operation.getClass().getSimpleName(),
           System.nanoTime() - arrivedNs,
           payloadBytes + replyBytes,
-          reply instanceof ErrorReply error ? error.code().name() : "");
+          reply instanceof Failure error ? error.code().name() : "");
     }
   }
 

@@ -152,7 +152,7 @@ public final class ExtentPackWriter implements PackWriter {
       staged.allocator().addSpares(command.next(), reply.next());
     }
     for (int i = 0; i < committed.size(); i++) {
-      committed.get(i).settle(reply.outcomes().get(i));
+      committed.get(i).settle(reply.outcomes().get(i).attr(), reply.refusal(i));
     }
     if (reply.outcomes().stream()
         .map(MasterReply.PackedOutcome::refusal)

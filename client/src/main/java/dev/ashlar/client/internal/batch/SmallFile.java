@@ -6,8 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
-import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Failure;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
@@ -128,15 +127,14 @@ public final class SmallFile {
   }
 
   /** Adopts the masters' decision. A new file with another policy than its pack is declined. */
-  public void settle(MasterReply.PackedOutcome decision) {
-    ErrorReply refusal = decision.refusal();
+  public void settle(@Nullable Attr attr, @Nullable Failure refusal) {
     if (refusal == null) {
       state.set(State.COMMITTED);
     }
     if (refusal == null || (isNew() && refusal.code() == ErrorCode.CONFLICT)) {
-      outcome.complete(Optional.ofNullable(decision.attr()));
+      outcome.complete(Optional.ofNullable(attr));
     } else {
-      outcome.completeExceptionally(new AshlarException(refusal.code(), refusal.detail()));
+      outcome.completeExceptionally(refusal.exception());
     }
   }
 

@@ -69,7 +69,9 @@ public final class Reencoder {
         boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
         files.add(alreadySet ? file : setPolicy(services, inode, policy));
       } catch (AshlarException e) {
-        ignoreIfDeleted(e);
+        if (!e.isMissing(inode)) {
+          throw e;
+        }
       }
     }
     if (!files.isEmpty()) {

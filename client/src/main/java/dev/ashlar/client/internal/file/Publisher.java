@@ -17,6 +17,7 @@ import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -36,8 +37,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,9 +51,6 @@ import org.slf4j.LoggerFactory;
  */
 final class Publisher implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Publisher.class);
-
-  /** How the masters name the slot of a chunk that lost too many disks before its commit. */
-  private static final Pattern REJECTED_CHUNK = Pattern.compile("Chunk (\\d+)\\b");
 
   private static final int MAX_REWRITES = 3;
 
@@ -405,11 +401,10 @@ final class Publisher implements AutoCloseable {
 
   private PendingChanges.@Nullable Flush rejectedFlush(
       PendingChanges.Snapshot snapshot, AshlarException e) {
-    Matcher message = REJECTED_CHUNK.matcher(String.valueOf(e.getMessage()));
-    if (e.code() != ErrorCode.CONFLICT || !message.lookingAt()) {
+    if (e.reason() != ErrorReason.CHUNK_REJECTED) {
       return null;
     }
-    long slot = Long.parseLong(message.group(1));
+    long slot = Long.parseLong(e.argument());
     return snapshot.flushes().stream()
         .filter(flush ->
             pending.staged(flush).chunks().stream().anyMatch(chunk -> chunk.index() == slot))

@@ -115,7 +115,7 @@ record OldPackWriter(ClientServices services, PackWriter current) implements Pac
     if (!committed.isEmpty()) {
       List<MasterReply.PackedOutcome> outcomes = submit(services, pack, chunks, entries, List.of());
       for (int i = 0; i < committed.size(); i++) {
-        committed.get(i).settle(outcomes.get(i));
+        committed.get(i).settle(outcomes.get(i).attr(), outcomes.get(i).refusal());
       }
     }
   }

@@ -13,10 +13,10 @@ import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -441,7 +441,7 @@ public final class SharedFile {
         var _ = w.file.fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         if (e.code() == ErrorCode.NO_SPACE && w.equals(writing)) {
-          overQuota = ErrorReply.isCause(ErrorReply.QUOTA_EXCEEDED, e);
+          overQuota = ErrorReason.QUOTA_EXCEEDED.isCauseOf(e);
           w.file.publishHoles();
         }
         rethrowUnlessRetired(w, e);

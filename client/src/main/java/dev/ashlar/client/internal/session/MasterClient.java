@@ -2,10 +2,10 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -372,7 +372,7 @@ public final class MasterClient implements AutoCloseable {
         } catch (AshlarException e) {
           if (NarrowPolicy.offeredBy(e).isPresent()) {
             outages.answered();
-            throw new AshlarException(ErrorCode.CONFLICT, String.valueOf(e.getMessage()), e);
+            throw new AshlarException(ErrorCode.CONFLICT, e.getMessage(), e.reason(), e.argument());
           }
           outcomeUnknown |=
               request instanceof MasterRequest.Submit
@@ -458,7 +458,7 @@ public final class MasterClient implements AutoCloseable {
               yield true;
             }
             case RETRY -> {
-              if (!closing && String.valueOf(e.getMessage()).startsWith(ErrorReply.IN_PROGRESS)) {
+              if (!closing && e.reason() == ErrorReason.IN_PROGRESS) {
                 startNs = world.nanoTime(); // the deadline is for masters that make no progress
               }
               sent++;

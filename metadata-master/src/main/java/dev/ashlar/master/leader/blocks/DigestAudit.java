@@ -6,7 +6,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.Failure;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.NullMarked;
@@ -65,7 +65,7 @@ public final class DigestAudit {
         metadata
             .propose(new LogCommand.ComputeDigests(group, ROWS_PER_COMMAND))
             .thenAccept(reply -> {
-              if (reply instanceof ErrorReply error) {
+              if (reply instanceof Failure error) {
                 LOG.warn("Audit of placement group {}: {}", group, error.detail());
               }
             });

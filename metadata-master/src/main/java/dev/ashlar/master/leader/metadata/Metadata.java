@@ -17,10 +17,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -196,13 +196,13 @@ public final class Metadata {
   }
 
   /**
-   * Proposes a command and waits for its reply; an ErrorReply becomes an exception. Must not be
-   * called on a replicator thread or a network thread.
+   * Proposes a command and waits for its reply; a Failure becomes an exception. Must not be called
+   * on a replicator thread or a network thread.
    */
   public Message proposeAndWait(LogCommand command) throws AshlarException {
     Message reply = await(propose(command));
-    if (reply instanceof ErrorReply e) {
-      throw new AshlarException(e.code(), e.detail());
+    if (reply instanceof Failure e) {
+      throw e.exception();
     }
     return reply;
   }

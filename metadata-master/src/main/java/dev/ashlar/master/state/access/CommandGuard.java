@@ -265,7 +265,7 @@ public final class CommandGuard {
         entries.link(m.files().get(i).link());
         permitted.add(newInodes.assignOwner(m.files().get(i)));
       } catch (Refusal refusal) {
-        refused.put(i, new MasterReply.PackedOutcome(null, refusal.reply()));
+        refused.put(i, new MasterReply.PackedOutcome(null, refusal.reply().withoutReason()));
       }
     }
     Message reply =

@@ -32,7 +32,7 @@ public final class SessionOwners {
   public static @Nullable ErrorReply refusal(Tables t, Caller caller, long client) {
     Caller owner = of(t, client);
     if (isForeign(t, caller, client, owner)) {
-      return foreign(caller).reply();
+      return foreign(caller).reply().withoutReason();
     }
     return owner == null || owner.equals(caller)
         ? null

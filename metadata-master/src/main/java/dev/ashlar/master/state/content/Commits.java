@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -69,13 +70,7 @@ public final class Commits {
         || staged.version() != chunk.version()
         || staged.group() != chunk.group()
         || staged.groupEpoch() != chunk.groupEpoch()) {
-      throw new Refusal(
-          ErrorCode.CONFLICT,
-          "Chunk "
-              + chunk.index()
-              + " (version "
-              + chunk.version()
-              + ") is not staged: allocate it again");
+      throw rejected(chunk, " (version " + chunk.version() + ") is not staged: allocate it again");
     }
     if (!c.policyOf(staged.group()).equals(policy.toString())) {
       throw new Refusal(
@@ -83,11 +78,9 @@ public final class Commits {
     }
     ChunkRow old = c.chunkById(staged.group(), staged.chunk());
     if (staged.base() != 0 && (old == null || old.version() != staged.base())) {
-      throw new Refusal(
-          ErrorCode.CONFLICT,
-          "Chunk "
-              + chunk.index()
-              + " was changed since version "
+      throw rejected(
+          chunk,
+          " was changed since version "
               + staged.base()
               + ", which the new one builds on: allocate it again");
     }
@@ -98,11 +91,15 @@ public final class Commits {
   Accepted checkNew(long inode, long epoch, CommittedChunk chunk) {
     StagedRow staged = c.staged(inode, chunk.index());
     if (staged == null || staged.base() != 0) {
-      throw new Refusal(
-          ErrorCode.CONFLICT,
-          "Chunk " + chunk.index() + " is not staged as a new chunk: allocate it again");
+      throw rejected(chunk, " is not staged as a new chunk: allocate it again");
     }
     return check(inode, epoch, Long.MAX_VALUE, Policies.of(c.policyOf(staged.group())), chunk);
+  }
+
+  private static Refusal rejected(CommittedChunk chunk, String problem) {
+    String slot = Integer.toString(chunk.index());
+    return new Refusal(
+        ErrorCode.CONFLICT, ErrorReason.CHUNK_REJECTED, slot, "Chunk " + slot + problem);
   }
 
   /** Validates the fields of a chunk that can be checked without the state. */
@@ -165,19 +162,17 @@ public final class Commits {
     }
     int goodBlocks = Long.bitCount(onMember | onReplacement | (Chunks.all(policy) & ~stored));
     if (goodBlocks < policy.minimumBlocks()) {
-      throw new Refusal(
-          Long.bitCount(durable | (Chunks.all(policy) & ~stored)) < policy.minimumBlocks()
-              ? ErrorCode.INVALID
-              : ErrorCode.CONFLICT,
-          "Chunk "
-              + chunk.index()
-              + ": only "
+      String problem =
+          ": only "
               + goodBlocks
               + " good blocks are on disks of its placement group, policy "
               + policy
               + " needs "
               + policy.minimumBlocks()
-              + ": allocate it again with 'fresh' and write it again");
+              + ": allocate it again with 'fresh' and write it again";
+      throw Long.bitCount(durable | (Chunks.all(policy) & ~stored)) < policy.minimumBlocks()
+          ? new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + problem)
+          : rejected(chunk, problem);
     }
     long lastVersion = old != null ? old.lastVersion() : staged.version();
     ChunkRow row =

@@ -177,6 +177,7 @@ public final class FileCommits {
       c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
     List<PackedOutcome> outcomes = new ArrayList<>();
+    int[] reasons = new int[m.files().size()];
     for (File file : m.files()) {
       try {
         Attr attr =
@@ -187,10 +188,12 @@ public final class FileCommits {
             };
         outcomes.add(new PackedOutcome(attr, null));
       } catch (Refusal refusal) {
-        outcomes.add(new PackedOutcome(null, refusal.reply()));
+        reasons[outcomes.size()] = refusal.reply().reasonNumber();
+        outcomes.add(new PackedOutcome(null, refusal.reply().withoutReason()));
       }
     }
-    return new FilesCommitted(outcomes, null, spares);
+    return new FilesCommitted(
+        outcomes, null, spares, c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
   }
 
   /** Refuses before it changes anything, because the other files of the pack go ahead. */

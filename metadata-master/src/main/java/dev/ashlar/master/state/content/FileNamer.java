@@ -80,8 +80,7 @@ public final class FileNamer {
       requireReplaceable(directory, name, Inodes.existing(c, taken.inode()).attr());
     } else if (name.condition().expectsFile()) {
       String missing = parents.missing.isEmpty() ? name.name() : parents.missing.getFirst();
-      throw new Refusal(
-          ErrorCode.NOT_FOUND, Inodes.path(c, directory, missing) + ": no such file or directory");
+      throw Refusal.noSuchName(Inodes.path(c, directory, missing) + ": no such file or directory");
     }
     return parents.existing;
   }

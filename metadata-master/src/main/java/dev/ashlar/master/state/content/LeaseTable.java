@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -63,7 +64,11 @@ public final class LeaseTable {
   /** Refuses while the next version of a file is being built in steps. */
   void requireIdle(long inode) {
     if (c.isBeingEdited(inode)) {
-      throw new Refusal(ErrorCode.RETRY, ErrorReply.IN_PROGRESS + " to inode " + inode);
+      throw new Refusal(
+          ErrorCode.RETRY,
+          ErrorReason.IN_PROGRESS,
+          "",
+          ErrorReply.IN_PROGRESS + " to inode " + inode);
     }
   }
 

@@ -26,9 +26,9 @@ import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import java.util.EnumSet;
@@ -121,11 +121,11 @@ public final class StepwiseEdit {
       }
       reply = publish(file);
     } catch (Refusal refusal) {
-      reply = refusal.reply();
+      reply = refusal.reply(c);
     }
     c.delete(Table.EDITED_FILES.key(inode));
     c.delete(Table.PINNED_MAPS.key(source, inode));
-    boolean published = !(reply instanceof ErrorReply);
+    boolean published = !(reply instanceof Failure);
     if ((published && isCommit()) || c.lease(inode) == null) {
       leases.dropPendingEdits(inode);
     }

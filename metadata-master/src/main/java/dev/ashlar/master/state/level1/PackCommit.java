@@ -109,7 +109,7 @@ final class PackCommit {
     try {
       return new PackedOutcome(make(file, target), null);
     } catch (Refusal refusal) {
-      return new PackedOutcome(null, refusal.reply());
+      return new PackedOutcome(null, refusal.reply().withoutReason());
     }
   }
 

@@ -105,7 +105,7 @@ public final class PathWalk {
     beforeLookup.accept(current, part);
     EntryRow entry = t.entry(current.attr().inode(), part);
     if (entry == null) {
-      throw new Refusal(ErrorCode.NOT_FOUND, path + ": no such file or directory");
+      throw Refusal.noSuchName(path + ": no such file or directory");
     }
     InodeRow next = Inodes.existing(t, entry.inode());
     if (entry.type() == FileType.SYMLINK && (followLast || !rest.isEmpty())) {

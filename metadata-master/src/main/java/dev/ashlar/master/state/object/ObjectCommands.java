@@ -71,6 +71,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     } else {
       inode = existing.inode();
       unmark(inode);
+      entries.noteAttributes(inode);
     }
     name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
     return Inodes.existing(c, inode).attr();
@@ -86,6 +87,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     if (target.isDirectory()) {
       unmark(target.inode());
       if (!isRemovable(target.inode())) {
+        entries.noteAttributes(target.inode());
         return;
       }
     }
@@ -123,7 +125,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   }
 
   private static Refusal missing(String key) {
-    return new Refusal(ErrorCode.NOT_FOUND, key + ": no such object");
+    return Refusal.noSuchName(key + ": no such object");
   }
 
   private void unmark(long directory) {

@@ -35,7 +35,7 @@ public final class Encoding {
 
   public static Message decodeMessage(byte[] bytes) {
     try {
-      return RecordCodec.decodeTagged(Message.class, bytes);
+      return RecordCodec.decodeMessage(bytes);
     } catch (DecodeException e) {
       throw new StoreException(
           "The metadata store holds a reply that cannot be read: " + e.getMessage(), e);

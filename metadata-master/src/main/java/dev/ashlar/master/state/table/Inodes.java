@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -43,7 +44,11 @@ public final class Inodes {
   public static InodeRow existing(Tables t, long inode) {
     InodeRow row = t.inode(inode);
     if (row == null) {
-      throw new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": no such file or directory");
+      throw new Refusal(
+          ErrorCode.NOT_FOUND,
+          ErrorReason.NO_SUCH_INODE,
+          Long.toString(inode),
+          "inode " + inode + ": no such file or directory");
     }
     return row;
   }
@@ -87,7 +92,7 @@ public final class Inodes {
   public static EntryRow entry(Tables t, long parent, String name) {
     EntryRow entry = t.entry(parent, name);
     if (entry == null) {
-      throw new Refusal(ErrorCode.NOT_FOUND, path(t, parent, name) + ": no such file or directory");
+      throw Refusal.noSuchName(path(t, parent, name) + ": no such file or directory");
     }
     return entry;
   }

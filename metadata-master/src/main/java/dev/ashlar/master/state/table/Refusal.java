@@ -2,7 +2,10 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.TypedError;
 import java.util.function.Supplier;
 
 /**
@@ -12,27 +15,36 @@ import java.util.function.Supplier;
 public final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1L;
   private final ErrorCode code;
+  private final ErrorReason reason;
+  private final String argument;
 
   public Refusal(ErrorCode code, String message) {
+    this(code, ErrorReason.NONE, "", message);
+  }
+
+  public Refusal(ErrorCode code, ErrorReason reason, String argument, String message) {
     super(message, null, false, false);
     this.code = code;
+    this.reason = reason;
+    this.argument = argument;
   }
 
-  ErrorCode code() {
-    return code;
+  /** For a name, path or key of the request that does not exist. */
+  public static Refusal noSuchName(String message) {
+    return new Refusal(ErrorCode.NOT_FOUND, ErrorReason.NO_SUCH_NAME, "", message);
   }
 
-  public ErrorReply reply() {
-    return new ErrorReply(code, message());
+  public TypedError reply() {
+    return new TypedError(code, String.valueOf(getMessage()), reason, argument);
+  }
+
+  /** The reply to a command, as every master of the cluster's feature level stores it. */
+  public Failure reply(Tables t) {
+    return t.level() < FeatureLevel.ERROR_REASONS ? reply().withoutReason() : reply();
   }
 
   public AshlarException exception() {
-    return new AshlarException(code, message());
-  }
-
-  private String message() {
-    String s = getMessage();
-    return s == null ? code.name() : s;
+    return reply().exception();
   }
 
   /** Runs a query, and rethrows a refusal as the checked exception that callers expect. */

@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -120,6 +121,8 @@ public final class Quotas {
     if (limit != 0 && added > 0 && added > limit - used) {
       throw new Refusal(
           ErrorCode.NO_SPACE,
+          ErrorReason.QUOTA_EXCEEDED,
+          "",
           ErrorReply.QUOTA_EXCEEDED
               + ": "
               + Inodes.path(c, directory)

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -44,6 +45,8 @@ public final class TreeGuard {
     if (SnapshotIds.isFrozen(inode)) {
       throw new Refusal(
           ErrorCode.PERMISSION,
+          ErrorReason.READ_ONLY_SNAPSHOT,
+          "",
           ErrorReply.READ_ONLY_SNAPSHOT
               + ": copy the files out of it, or use 'ashlar snapshot restore'");
     }

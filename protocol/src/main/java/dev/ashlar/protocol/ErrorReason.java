@@ -1,0 +1,32 @@
+package dev.ashlar.protocol;
+
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/**
+ * Tells apart errors that have the same {@link ErrorCode}. The order is the wire format: append
+ * only. A reason that the receiver does not know reads as {@link #NONE}.
+ */
+public enum ErrorReason {
+  NONE,
+  /** RETRY: the masters are working through a large command in steps. */
+  IN_PROGRESS,
+  /** NO_SPACE: the change would exceed a quota. */
+  QUOTA_EXCEEDED,
+  /** PERMISSION: the change is inside a snapshot. */
+  READ_ONLY_SNAPSHOT,
+  /** The write would succeed under the {@link NarrowPolicy} that the argument names. */
+  NARROW_CODE,
+  /** CONFLICT: the staged chunk whose slot is the argument must be written again. */
+  CHUNK_REJECTED,
+  /** NOT_FOUND: the name, path or key that the request gave does not exist. */
+  NO_SUCH_NAME,
+  /** NOT_FOUND: the inode whose number is the argument does not exist. */
+  NO_SUCH_INODE;
+
+  /** Whether a failure, or one of its causes, has this reason. */
+  public boolean isCauseOf(Throwable failure) {
+    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+        .anyMatch(cause -> cause instanceof AshlarException e && e.reason() == this);
+  }
+}
