@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.FileType;
@@ -41,6 +42,15 @@ public final class DirectoryEntries {
   private void note(ChangeKind kind, long parent, String name, EntryRow entry) {
     changed.add(
         new EntryChange(kind, entry.inode(), parent, name, entry.type() == FileType.DIRECTORY));
+  }
+
+  /** Notes that the extended attributes of a directory have changed. */
+  public void noteAttributes(long directory) {
+    if (c.level() >= FeatureLevel.OBJECT_EVENTS) {
+      InodeRow row = Inodes.existing(c, directory);
+      changed.add(
+          new EntryChange(ChangeKind.ATTRIBUTES, directory, row.parent(), row.name(), true));
+    }
   }
 
   /** Links an inode under a name. */

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -184,13 +185,21 @@ public final class ChangeLog {
     return changes;
   }
 
+  /** A command that prunes directories also removes the parents of its changes. */
+  private static InodeRow presentOrRemoved(Changes c, long directory) {
+    InodeRow row = c.inode(directory);
+    return row != null
+        ? row
+        : Inodes.existing(c.level() < FeatureLevel.OBJECT_EVENTS ? c : c.stored(), directory);
+  }
+
   private static Row locate(Changes c, long client, EntryChange change) {
     List<Long> ancestors = new ArrayList<>();
     List<String> names = new ArrayList<>(List.of(change.name()));
     long directory = change.parent();
     while (directory != 0 && ancestors.size() < MAX_DEPTH) {
       ancestors.add(directory);
-      InodeRow row = Inodes.existing(c, directory);
+      InodeRow row = presentOrRemoved(c, directory);
       directory = row.parent();
       if (directory != 0) {
         names.add(row.name());
