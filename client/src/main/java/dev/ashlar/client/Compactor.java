@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.compact.Compaction;
 import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -38,6 +39,13 @@ public final class Compactor {
    */
   public int round(BooleanSupplier proceed) throws AshlarException {
     return compatibility.compact(compaction, proceed, false, minPackAge);
+  }
+
+  /**
+   * The files and chunks for which the last round has failed; the empty name is the whole round.
+   */
+  public Map<String, Exception> failures() {
+    return compaction.failures();
   }
 
   /**

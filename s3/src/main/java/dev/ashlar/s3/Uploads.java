@@ -216,15 +216,24 @@ record Uploads(Storage storage) {
           if (node == null) {
             String upload = item.key().substring(0, item.key().length() - 1);
             if (!upload.equals(lastUpload[0])) {
-              discard(area, upload);
+              discardOrLog(area, upload);
             }
           } else {
             lastUpload[0] = item.key();
             if (Instant.EPOCH.plusNanos(node.attr().modifiedNs()).isBefore(since)) {
-              discard(area, item.key());
+              discardOrLog(area, item.key());
             }
           }
         });
+  }
+
+  /** One upload that cannot be removed must not keep the later ones. */
+  private void discardOrLog(long area, String prefix) {
+    try {
+      discard(area, prefix);
+    } catch (IOException | RuntimeException e) {
+      LOG.warn("Cannot remove the upload {}, will retry: {}", prefix, e.toString());
+    }
   }
 
   private void scan(long area, String prefix, Storage.Task<ObjectReply.Item> visitor)

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -208,7 +209,8 @@ final class Catalog {
   void removeAbandoned() throws AshlarException {
     for (MasterReply.Entry entry : entries(VolumeFiles.TEMPORARY_PREFIX)) {
       try {
-        if (world.wallNs() - entry.attr().changedNs() > ABANDONED_AFTER_NS
+        if (entry.attr().type() == FileType.FILE
+            && world.wallNs() - entry.attr().changedNs() > ABANDONED_AFTER_NS
             && fs.leaseHolder(entry.attr().inode()).isEmpty()) {
           fs.unlink(directory(), entry.name());
         }

@@ -4,24 +4,24 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.log.Footer;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The size and garbage of every volume. An update lists the directory and reads the last footer of
  * only those logs that have changed. For one thread.
  */
 final class VolumeCensus {
-  private static final Logger LOG = LoggerFactory.getLogger(VolumeCensus.class);
 
   /** Reading an attached volume ends its journal, and an unreadable one takes seconds. */
   private static final long REREAD_NS = Duration.ofSeconds(30).toNanos();
@@ -46,15 +46,20 @@ final class VolumeCensus {
     /** When this version was first seen without a lease. */
     long unleasedNs;
 
+    /** Why the last attempt to read or clean it has failed. */
+    @Nullable Exception failure;
+
     private String origin = "";
     private long readBytes = -1;
     private long nextReadNs;
+    private long refreshedNs;
     private boolean unleased;
 
     private Entry(VolumeName name, Attr file, long now) {
       this.name = name;
       this.file = file;
       nextReadNs = now;
+      refreshedNs = now;
     }
 
     /** Whether the figures are up to date and the lease was free when they were read. */
@@ -91,7 +96,7 @@ final class VolumeCensus {
       if (name.isPresent() && name.get().isSnapshot()) {
         sharedBytes.merge(name.get().volume(), file.size(), Math::max);
         sharedBytes.put(listed.name(), file.size());
-      } else if (name.isPresent() && !file.isDirectory()) {
+      } else if (name.isPresent() && file.type() == FileType.FILE) {
         Entry entry =
             entries.getOrDefault(
                 file.inode(), new Entry(name.get(), file, catalog.world.nanoTime()));
@@ -102,34 +107,41 @@ final class VolumeCensus {
     }
     entries = present;
     Deadline deadline = new Deadline(catalog.world, MAX_UPDATE);
-    for (Entry entry : entries()) {
-      if (!entry.isSettled() && !deadline.expired()) {
-        refresh(entry);
-      }
-      entry.sharedBytes =
-          sharedBytes.getOrDefault(entry.name.volume(), sharedBytes.getOrDefault(entry.origin, 0L));
-      if (entry.garbageBytes > 0 && entry.isSettled()) {
-        entry.sharedBytes = Math.max(entry.sharedBytes, catalog.frozenLogBytes(entry.file.inode()));
+    // The longest wait comes first, so that slow logs cannot use up every update.
+    long now = catalog.world.nanoTime();
+    for (Entry entry :
+        entries().stream().sorted(Comparator.comparingLong(e -> e.refreshedNs - now)).toList()) {
+      try {
+        if (!entry.isSettled() && !deadline.expired()) {
+          refresh(entry);
+        }
+        entry.sharedBytes =
+            sharedBytes.getOrDefault(
+                entry.name.volume(), sharedBytes.getOrDefault(entry.origin, 0L));
+        if (entry.garbageBytes > 0 && entry.isSettled()) {
+          entry.sharedBytes =
+              Math.max(entry.sharedBytes, catalog.frozenLogBytes(entry.file.inode()));
+        }
+      } catch (AshlarException | RuntimeException e) {
+        entry.readBytes = Long.MIN_VALUE;
+        entry.failure = e;
       }
     }
   }
 
-  private void refresh(Entry entry) {
+  private void refresh(Entry entry) throws AshlarException {
     long now = catalog.world.nanoTime();
     boolean due = now - entry.nextReadNs >= 0;
-    try {
-      if (entry.readBytes == Long.MIN_VALUE && !due) {
-        return;
-      }
-      entry.unleased = catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
-      entry.unleasedNs = now;
-      if (entry.readBytes != entry.file.size() && (entry.unleased || due)) {
-        entry.nextReadNs = now + REREAD_NS;
-        read(entry);
-      }
-    } catch (AshlarException e) {
-      entry.readBytes = Long.MIN_VALUE;
-      LOG.debug("Cannot read volume {}: {}", entry.name, e.getMessage());
+    if (entry.readBytes == Long.MIN_VALUE && !due) {
+      return;
+    }
+    entry.refreshedNs = now;
+    entry.unleased = catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
+    entry.unleasedNs = now;
+    if (entry.readBytes != entry.file.size() && (entry.unleased || due)) {
+      entry.nextReadNs = now + REREAD_NS;
+      read(entry);
+      entry.failure = null;
     }
   }
 

@@ -71,6 +71,17 @@ public final class VolumeReclaimer {
     return census.totals();
   }
 
+  /** The volumes that could not be read or cleaned at the last attempt. */
+  public Map<String, Exception> failures() {
+    Map<String, Exception> failures = new HashMap<>();
+    for (VolumeCensus.Entry entry : census.entries()) {
+      if (entry.failure != null) {
+        failures.put("volume " + entry.name, entry.failure);
+      }
+    }
+    return failures;
+  }
+
   /** Works for a few seconds at most, and returns how long to pause before the next round. */
   public Duration round() throws AshlarException {
     census.update();
@@ -101,6 +112,7 @@ public final class VolumeReclaimer {
   /** Returns whether it did any cleaning. */
   private boolean visit(VolumeCensus.Entry entry) {
     long inode = entry.file.inode();
+    entry.failure = null;
     try {
       Policy policy = Policy.parse(entry.file.policy());
       FreeSpace space = catalog.gauge.measure(policy);
@@ -125,9 +137,12 @@ public final class VolumeReclaimer {
       cleanSlice(entry, config, space, unused);
       dueNs.put(inode, world.nanoTime());
       return true;
-    } catch (AshlarException e) {
+    } catch (AshlarException | RuntimeException e) {
       LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
-      boolean permanent = e.code() == ErrorCode.DATA_LOST || e.code() == ErrorCode.TOO_LARGE;
+      ErrorCode code = e instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL;
+      entry.failure = code == ErrorCode.LEASE_LOST ? null : e; // a gateway cleans it now
+      boolean permanent =
+          code == ErrorCode.DATA_LOST || code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
       dueNs.put(inode, world.nanoTime() + (permanent ? ABANDONED_NS : RETRY_NS));
       return false;
     }

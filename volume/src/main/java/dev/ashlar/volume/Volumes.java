@@ -297,7 +297,10 @@ public final class Volumes {
   public void snapshot(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
     catalog.requireAbsent(snapshot);
-    var _ = cloneLog(snapshot.withoutSnapshot(), snapshot.toString());
+    var _ = catalog.get(snapshot.withoutSnapshot());
+    // A schedule runs with a master's rights, so a link under the name must not be followed.
+    var _ =
+        cloneLog(fs.lookup(catalog.directory(), snapshot.volume()).inode(), snapshot.toString());
     if (catalog.find(snapshot.withoutSnapshot()).isEmpty()) {
       fs.unlink(catalog.directory(), snapshot.toString());
       throw new AshlarException(
@@ -422,8 +425,12 @@ public final class Volumes {
   }
 
   long cloneLog(VolumeName source, String target) throws AshlarException {
+    return cloneLog(identity(source), target);
+  }
+
+  private long cloneLog(long source, String target) throws AshlarException {
     StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
-    return fs.cloneFile(identity(source), catalog.directory(), target, options).inode();
+    return fs.cloneFile(source, catalog.directory(), target, options).inode();
   }
 
   /** Fails with INVALID if a volume is named where a snapshot is needed, or the reverse. */

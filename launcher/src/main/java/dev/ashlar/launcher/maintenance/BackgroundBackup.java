@@ -106,24 +106,21 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
   }
 
   @Override
-  public Duration run() {
+  public Duration run() throws IOException {
     master.expectBackupsEvery(interval);
-    try {
-      List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
-      long dueMs =
-          backups.isEmpty() ? firstMs : backups.getFirst().info().timeMs() + interval.toMillis();
-      if (interval.isPositive() && System.currentTimeMillis() >= dueMs && canBackUp()) {
-        Duration pin =
-            Collections.max(List.of(RecoveryRequest.PinBackup.DEFAULT, interval.multipliedBy(3)));
-        LOG.info(
-            "Backed up the metadata of {} files onto the disks",
-            take(admin, new SecureRandom().nextLong(), pin, this::report).files());
-      } else if (!backups.isEmpty() && canBackUp()) {
-        admin.diskBackups().publish().forEach(this::report);
-      }
-    } catch (IOException e) {
-      report("The backup of the metadata failed, will retry: " + e.getMessage());
+    List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
+    long dueMs =
+        backups.isEmpty() ? firstMs : backups.getFirst().info().timeMs() + interval.toMillis();
+    if (interval.isPositive() && System.currentTimeMillis() >= dueMs && canBackUp()) {
+      Duration pin =
+          Collections.max(List.of(RecoveryRequest.PinBackup.DEFAULT, interval.multipliedBy(3)));
+      LOG.info(
+          "Backed up the metadata of {} files onto the disks",
+          take(admin, new SecureRandom().nextLong(), pin, this::report).files());
+    } else if (!backups.isEmpty() && canBackUp()) {
+      admin.diskBackups().publish().forEach(this::report);
     }
+
     return poll(interval);
   }
 

@@ -4,6 +4,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,6 +62,15 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
     return poll(interval);
   }
 
+  @Override
+  public Map<String, Exception> failures() {
+    Map<String, Exception> all = new HashMap<>(compactor.failures());
+    if (hasNarrowData.getAsBoolean()) {
+      all.putAll(restorer.failures());
+    }
+    return all;
+  }
+
   /** Runs before each step of a round, so narrow data never waits for ordinary compaction. */
   private boolean restoreFirst() {
     long start = System.nanoTime();
@@ -71,7 +82,7 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
           LOG.info("Re-encoded the narrow data of {} files", files);
           start = System.nanoTime();
         }
-      } catch (AshlarException e) {
+      } catch (AshlarException | RuntimeException e) {
         LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
       }
       // A failed attempt may have been a long search, so back off in proportion.
@@ -96,8 +107,8 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
         LOG.info("Compacted {} files and chunks", compacted);
       }
       return roundsToSkip(compacted, Duration.ofNanos(System.nanoTime() - start));
-    } catch (AshlarException e) {
-      LOG.info("Compaction failed, will retry: {}", e.getMessage());
+    } catch (AshlarException | RuntimeException e) {
+      LOG.debug("Compaction failed, will retry: {}", e.getMessage());
       return 0;
     }
   }

@@ -6,17 +6,14 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.VolumeReclaimer;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.NullMarked;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Cleans detached volumes, and passes the sizes of all volumes on to the leader's health check. */
 @NullMarked
 public final class BackgroundReclamation implements LeaderTask.Rounds {
   /** The pause before the first round, and after a failure. */
   public static final Duration PAUSE = Duration.ofSeconds(2);
-
-  private static final Logger LOG = LoggerFactory.getLogger(BackgroundReclamation.class);
 
   private final MasterServer master;
   private final VolumeReclaimer reclaimer;
@@ -27,14 +24,14 @@ public final class BackgroundReclamation implements LeaderTask.Rounds {
   }
 
   @Override
-  public Duration run() {
-    try {
-      Duration pause = reclaimer.round();
-      master.reportVolumes(reclaimer.totals());
-      return pause;
-    } catch (AshlarException e) {
-      LOG.debug("Cannot list the volumes, will retry: {}", e.getMessage());
-      return PAUSE;
-    }
+  public Duration run() throws AshlarException {
+    Duration pause = reclaimer.round();
+    master.reportVolumes(reclaimer.totals());
+    return pause;
+  }
+
+  @Override
+  public Map<String, Exception> failures() {
+    return reclaimer.failures();
   }
 }

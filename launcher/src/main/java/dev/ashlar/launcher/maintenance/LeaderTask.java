@@ -6,26 +6,31 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.NullMarked;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Runs a periodic background job while the local master leads, as a client of its own cluster. */
 @NullMarked
 public final class LeaderTask implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(LeaderTask.class);
 
   /** The job for one term of leadership. */
   @FunctionalInterface
   public interface Rounds {
     /** Runs one round and returns the pause before the next. */
-    Duration run();
+    Duration run() throws IOException;
+
+    /** The items whose last attempt has failed, by the names that health shows. */
+    default Map<String, Exception> failures() {
+      return Map.of();
+    }
   }
 
   private final MasterServer master;
@@ -34,6 +39,7 @@ public final class LeaderTask implements AutoCloseable {
   private final Duration poll;
   private final BiFunction<AshlarFileSystem, BooleanSupplier, Rounds> work;
   private final CountDownLatch closed = new CountDownLatch(1);
+  private final FailureReport report;
   private final Thread thread;
 
   /**
@@ -53,6 +59,7 @@ public final class LeaderTask implements AutoCloseable {
     this.name = name;
     this.poll = poll;
     this.work = work;
+    report = new FailureReport(name);
     thread = Thread.ofPlatform().daemon().name(config.name() + "-" + name).start(this::run);
   }
 
@@ -82,13 +89,32 @@ public final class LeaderTask implements AutoCloseable {
       Rounds rounds = work.apply(files, () -> closed.getCount() > 0 && master.leads());
       boolean isLeader = true;
       while (isLeader) {
-        isLeader = pause(rounds.run()) && master.leads();
+        isLeader = pause(runRound(rounds)) && master.leads();
       }
-    } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
-      // A bug or a lack of memory must not end the task permanently.
-      if (closed.getCount() > 0) {
-        LOG.error("The {} failed, will retry", name, e);
-      }
+    } catch (AshlarException | RuntimeException e) {
+      report(Map.of("", e));
+    } catch (VirtualMachineError | LinkageError e) {
+      // A lack of memory must not end the task permanently either.
+      report(Map.of("", new IllegalStateException(e)));
+    }
+  }
+
+  private Duration runRound(Rounds rounds) {
+    try {
+      Duration pause = rounds.run();
+      report(rounds.failures());
+      return pause;
+    } catch (IOException e) {
+      Map<String, Exception> failures = new HashMap<>(rounds.failures());
+      failures.put("", e);
+      report(failures);
+      return poll;
+    }
+  }
+
+  private void report(Map<String, Exception> failures) {
+    if (closed.getCount() > 0) {
+      master.reportJob(name, report.update(failures, System.nanoTime()));
     }
   }
 

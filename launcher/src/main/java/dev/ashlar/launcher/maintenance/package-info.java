@@ -1,4 +1,6 @@
-/** The background jobs of the leading master: compaction and volume reclamation. */
+/**
+ * The background jobs of the leading master: compaction, volume cleaning, backups and schedules.
+ */
 @NullMarked
 package dev.ashlar.launcher.maintenance;
 

@@ -31,6 +31,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -64,6 +65,7 @@ public final class HealthMonitor {
   private final ClusterEventLog events;
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
+  private final Map<String, List<HealthReason>> jobs = new ConcurrentSkipListMap<>();
   private long loggedNs;
   private boolean allReported;
   private volatile boolean warm;
@@ -82,6 +84,7 @@ public final class HealthMonitor {
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
+    checks.add(_ -> jobs.values().stream().flatMap(List::stream).toList());
   }
 
   static List<HealthReason> pendingUpgrade(int level) {
@@ -99,6 +102,11 @@ public final class HealthMonitor {
   /** Records the totals of all volumes, whose sizes are not in the metadata. */
   public void reportVolumes(HealthReport.Provisioning totals) {
     volumes = totals;
+  }
+
+  /** Replaces the reasons that a background job has reported. */
+  public void reportJob(String job, List<HealthReason> reasons) {
+    jobs.put(job, reasons);
   }
 
   /** Adds a source of reasons to every later report. */

@@ -65,7 +65,11 @@ public final class TreeQueries {
   }
 
   private boolean mayRead(long directory) {
-    return permissions == null || permissions.mayRead(directory);
+    try {
+      return permissions == null || permissions.mayRead(directory);
+    } catch (Refusal tooDeep) {
+      return false; // another tenant's directory must not fail the listing
+    }
   }
 
   private void requireWholeTree(long directory) {
@@ -114,20 +118,31 @@ public final class TreeQueries {
 
   private TreeReply.Schedules schedules() {
     List<TreeReply.Schedule> shown = new ArrayList<>();
+    long characters = 0;
     for (Found<SnapshotCommands.ScheduleRow> found :
         t.all(SnapshotCommands.ScheduleRow.class, Table.SCHEDULES.key())) {
       long directory = Keys.number(found.key(), 0);
       if (t.inode(directory) != null && mayRead(directory)) {
+        String path = Inodes.path(t, directory);
+        characters += path.length();
         shown.add(
             new TreeReply.Schedule(
                 directory,
-                Inodes.path(t, directory),
+                characters > 2 * PAGE_CHARACTERS ? shorten(path) : path,
                 Keys.name(found.key(), 1),
                 found.row().everyMs(),
                 found.row().keep()));
       }
     }
     return new TreeReply.Schedules(shown);
+  }
+
+  /** All schedules are listed in one message, which long paths must not overflow. */
+  private static String shorten(String path) {
+    int[] all = path.codePoints().toArray();
+    return all.length <= 150
+        ? path
+        : new String(all, 0, 100) + "..." + new String(all, all.length - 47, 47);
   }
 
   private TreeReply.Locations locate(TreeRequest.LocateFiles m) {

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -27,6 +28,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
@@ -107,6 +109,14 @@ final class Authorizer {
             }
             return m;
           });
+      case TreeCommand.CreateSnapshot m
+          when m.replaces() == 0
+              && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
+                  >= TreeCommand.CreateSnapshot.UNRESERVED
+              && !isDecided(s, metadata) ->
+          throw new Refusal(
+              ErrorCode.TOO_LARGE,
+              "The cluster is near its limit of snapshots, and keeps the rest for schedules and for credentials without limits");
       case ExtentCommand.CloneRange m
           when m.sourceVersion() != ExtentCommand.LATEST && !isDecided(s, metadata) ->
           metadata.read(txn -> {

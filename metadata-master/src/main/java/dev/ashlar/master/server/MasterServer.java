@@ -14,6 +14,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.rpc.RpcServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -234,6 +236,15 @@ public final class MasterServer implements AutoCloseable {
         .ifPresent(leader -> leader.health().reportVolumes(totals));
   }
 
+  /**
+   * Replaces the reasons that a background job adds to health. Ignored unless this master leads.
+   */
+  public void reportJob(String job, List<HealthReason> reasons) {
+    Optional.ofNullable(node)
+        .map(n -> n.leadership().leader())
+        .ifPresent(leader -> leader.health().reportJob(job, reasons));
+  }
+
   /** Tells the health check how often backups are due. Ignored unless this master leads. */
   public void expectBackupsEvery(Duration interval) {
     Optional.ofNullable(node)
@@ -265,6 +276,10 @@ public final class MasterServer implements AutoCloseable {
                         Keys.Table.SCHEDULES.key(),
                         1)
                     .isEmpty());
+  }
+
+  public MasterConfig config() {
+    return config;
   }
 
   /** Whether this master is the leader and ready to serve. */

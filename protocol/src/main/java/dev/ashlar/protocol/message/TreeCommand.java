@@ -22,7 +22,13 @@ public sealed interface TreeCommand extends Command.Extension {
    */
   @Tag(3100)
   record CreateSnapshot(long directory, String name, long guid, boolean recall, long replaces)
-      implements TreeCommand {}
+      implements TreeCommand {
+    /** From this many snapshots on, a cluster takes no further one for a limited client. */
+    public static final int UNRESERVED = 14_336;
+
+    /** The rest of a cluster's snapshots, of which each schedule gets a share. */
+    public static final int RESERVE = 2_048;
+  }
 
   @Tag(3101)
   record DeleteSnapshot(long directory, String name) implements TreeCommand {}

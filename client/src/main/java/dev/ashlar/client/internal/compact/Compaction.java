@@ -52,7 +52,12 @@ public final class Compaction {
     void run() throws AshlarException;
   }
 
+  private interface BatchStep<T> {
+    void run(List<T> batch) throws AshlarException;
+  }
+
   private final ClientServices services;
+  private final FailedItems failed;
 
   /**
    * The version of each file that was last merged. Merging one of two diverged clones fragments the
@@ -68,10 +73,16 @@ public final class Compaction {
 
   private boolean narrowOnly;
   private int compacted;
-  private @Nullable AshlarException failure;
+  private @Nullable Exception failure;
 
   public Compaction(ClientServices services) {
     this.services = services;
+    failed = new FailedItems(services.masters());
+  }
+
+  /** The failures of the last round, by the names of their files and chunks. */
+  public Map<String, Exception> failures() {
+    return failed.byName();
   }
 
   /** Visits either the data that has a narrow policy, or all other candidates. */
@@ -96,25 +107,48 @@ public final class Compaction {
     compacted = 0;
     failure = null;
     unwritable.clear();
-    steps.run();
-    if (failure != null) {
-      throw failure;
+    failed.beginRound();
+    try {
+      steps.run();
+    } catch (AshlarException | RuntimeException e) {
+      failed.add("", e);
+      throw e;
     }
-    return compacted;
+    return switch (failure) {
+      case null -> compacted;
+      case AshlarException e -> throw e;
+      default -> throw (RuntimeException) failure;
+    };
   }
 
-  private void attempt(BooleanSupplier proceed, String policy, Step step) {
+  private <T> void attempt(
+      BooleanSupplier proceed, String policy, List<T> batch, BatchStep<T> step) {
+    failed.divide(batch).forEach(part -> bisect(proceed, policy, part, step));
+  }
+
+  /** Halves a batch that fails, until the items with a defect are found and the rest are done. */
+  private <T> void bisect(
+      BooleanSupplier proceed, String policy, List<T> batch, BatchStep<T> step) {
     try {
       if (!unwritable.contains(policy) && proceed.getAsBoolean()) {
-        step.run();
+        step.run(batch);
       }
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNAVAILABLE || NarrowPolicy.offeredBy(e).isPresent()) {
-        unwritable.add(policy);
+    } catch (AshlarException | RuntimeException e) {
+      if (e instanceof AshlarException known) {
+        if (known.code() == ErrorCode.NOT_FOUND) {
+          return; // a deleted file needs no compaction
+        }
+        if (known.code() == ErrorCode.UNAVAILABLE || NarrowPolicy.offeredBy(known).isPresent()) {
+          unwritable.add(policy);
+        }
       }
-      if (e.code() != ErrorCode.NOT_FOUND) { // a deleted file needs no compaction
-        failure = e;
+      if (batch.size() > 1 && FailedItems.isDefect(e)) {
+        bisect(proceed, policy, batch.subList(0, batch.size() / 2), step);
+        bisect(proceed, policy, batch.subList(batch.size() / 2, batch.size()), step);
+      } else {
+        failed.add(batch.getFirst(), e);
       }
+      failure = failure instanceof RuntimeException ? failure : e;
     }
   }
 
@@ -137,11 +171,11 @@ public final class Compaction {
         if (attr.size() <= services.config().packBytes()) {
           smallByPolicy.computeIfAbsent(attr.policy(), _ -> new ArrayList<>()).add(attr);
         } else {
-          attempt(proceed, attr.policy(), () -> rewrite(List.of(attr), proceed));
+          attempt(proceed, attr.policy(), List.of(attr), one -> rewrite(one, proceed));
         }
       }
       smallByPolicy.forEach(
-          (policy, files) -> attempt(proceed, policy, () -> rewrite(files, proceed)));
+          (policy, files) -> attempt(proceed, policy, files, part -> rewrite(part, proceed)));
       after = page.next();
     } while (after != 0 && proceed.getAsBoolean());
   }
@@ -213,9 +247,10 @@ public final class Compaction {
         attempt(
             proceed,
             batch.getFirst().policy(),
-            () -> {
-              chunks.evacuate(batch);
-              compacted += batch.size();
+            batch,
+            part -> {
+              chunks.evacuate(part);
+              compacted += part.size();
             });
       }
       after = page.next();
@@ -235,11 +270,12 @@ public final class Compaction {
               attempt(
                   proceed,
                   policy,
-                  () -> {
+                  batch,
+                  part -> {
                     Relocator relocator =
                         new Relocator(services, CodeCache.policy(policy), false, _ -> {});
-                    relocate(batch, relocator, proceed);
-                    compacted += relocator.movedBytes() > 0 ? batch.size() : 0;
+                    relocate(part, relocator, proceed);
+                    compacted += relocator.movedBytes() > 0 ? part.size() : 0;
                   }));
       after = page.next();
     } while (after != 0 && proceed.getAsBoolean());
