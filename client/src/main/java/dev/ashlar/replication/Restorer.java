@@ -8,15 +8,16 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
@@ -43,7 +44,7 @@ public final class Restorer {
   }
 
   /**
-   * Restores a snapshot, except for the volumes in it.
+   * Restores a snapshot, except for the cluster's own directories in it.
    *
    * @param path the names that lead to the part to restore; empty for everything
    * @param onSafety receives the safety snapshot before anything is changed
@@ -55,7 +56,7 @@ public final class Restorer {
       List<String> path,
       Consumer<Snapshot> onSafety)
       throws IOException {
-    String whole = Subtrees.child(snapshot.path(), String.join("/", path));
+    String whole = Paths.normalize(Subtrees.child(snapshot.path(), String.join("/", path)));
     String volumes = volumePath(fs) + "/";
     if ((whole + "/").startsWith(volumes)) {
       throw new AshlarException(
@@ -64,6 +65,17 @@ public final class Restorer {
               + snapshot.name()
               + "' or 'ashlar volume clone'");
     }
+    if (ClusterDirectories.closedLength(whole) > 0
+        && !whole.startsWith(ClusterDirectories.CSI_CLAIMS + "/")) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          whole
+              + " belongs to the cluster and cannot be restored, except for the files of one claim in "
+              + ClusterDirectories.CSI_CLAIMS);
+    }
+    Predicate<String> skipped =
+        ClusterDirectories.below(whole)
+            .or(below -> (Paths.normalize(whole + below) + "/").startsWith(volumes));
     List<MasterReply.Entry> wanted = follow(fs, snapshot.root(), path);
     if (wanted.size() < path.size()) {
       throw new AshlarException(
@@ -72,15 +84,16 @@ public final class Restorer {
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
     if (path.isEmpty()) {
-      requireNoSnapshots(fs, snapshot.directory(), snapshot.root());
+      requireNoSnapshots(fs, snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
       long old = wanted.getLast().attr().inode();
       requireNoSnapshots(
           fs,
           live.getLast().attr().inode(),
-          SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0);
+          SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0,
+          skipped);
     }
-    Predicate<String> skipped = below -> (Paths.normalize(whole + below) + "/").startsWith(volumes);
+
     try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       Snapshot safety = restorer.takeSafety();
@@ -113,16 +126,19 @@ public final class Restorer {
    *
    * @param live the top of what may be removed
    * @param kept a frozen tree whose directories stay, or 0
+   * @param skipped the paths below the top that stay too
    */
-  static void requireNoSnapshots(AshlarFileSystem fs, long live, long kept) throws AshlarException {
+  static void requireNoSnapshots(
+      AshlarFileSystem fs, long live, long kept, Predicate<String> skipped) throws AshlarException {
     List<Snapshot> all = fs.snapshots().list(0);
     long[] directories = all.stream().mapToLong(Snapshot::directory).distinct().toArray();
-    Set<Long> removed = new HashSet<>(fs.snapshots().locate(live, directories).keySet());
+    Map<Long, TreeReply.Located> removed = new HashMap<>(fs.snapshots().locate(live, directories));
+    removed.values().removeIf(directory -> skipped.test(directory.path()));
     if (kept != 0) {
-      removed.removeAll(fs.snapshots().locate(kept, directories).keySet());
+      removed.keySet().removeAll(fs.snapshots().locate(kept, directories).keySet());
     }
     for (Snapshot snapshot : all) {
-      if (removed.contains(snapshot.directory())) {
+      if (removed.containsKey(snapshot.directory())) {
         throw wouldRemove(snapshot);
       }
     }
@@ -161,9 +177,9 @@ public final class Restorer {
         .create(snapshot.directory(), SnapshotNames.unused(SAFETY_PREFIX, world.wallMs(), taken));
   }
 
-  /** Restores everything, including volumes, which must be detached. */
+  /** Restores the whole tree. If that is the directory of the volumes, they must be detached. */
   void restoreAll(Snapshot safety) throws IOException {
-    restoreTree(safety, safety.root(), snapshot.root(), _ -> false);
+    restoreTree(safety, safety.root(), snapshot.root(), ClusterDirectories.below(snapshot.path()));
   }
 
   private void restoreTree(Snapshot safety, long from, long to, Predicate<String> skipped)
@@ -202,6 +218,7 @@ public final class Restorer {
     try (TreeEditor editor =
             editor(safety, kept == 0 ? safety.root() : present.get(kept - 1).attr().inode());
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
+      sender.skip(skipped);
       sender.sendEntry(
           kept < present.size() ? present.get(kept).attr() : null,
           wanted.subList(kept, wanted.size() - 1),

@@ -66,7 +66,7 @@ final class TreeSender implements AutoCloseable {
     Attr root = fs.getattr(to);
     if (from == 0) {
       emit(new Change.Enter("/"));
-      sendBelow(new MasterReply.Entry("", root), false);
+      sendBelow("/", new MasterReply.Entry("", root), false);
     } else {
       Locator inNew = new Locator(fs, to);
       TreeDifferences differences = new TreeDifferences(fs, from, to);
@@ -102,7 +102,7 @@ final class TreeSender implements AutoCloseable {
       for (MasterReply.Entry directory : directories) {
         emit(new Change.Create(directory.name(), metadata(directory.attr()), 0));
       }
-      add(entry);
+      add("/", entry);
       for (MasterReply.Entry _ : directories) {
         emit(new Change.Close());
       }
@@ -153,23 +153,25 @@ final class TreeSender implements AutoCloseable {
 
   private void attach(TreeReply.Difference entry) throws IOException {
     Attr added = entry.after();
-    if (added != null && !skipped.test(Subtrees.child(entry.oldPath(), entry.name()))) {
+    String path = Subtrees.child(entry.oldPath(), entry.name());
+    if (added != null && !skipped.test(path)) {
       emit(new Change.Enter(entry.oldPath()));
-      add(new MasterReply.Entry(entry.name(), added));
+      add(path, new MasterReply.Entry(entry.name(), added));
     }
   }
 
-  private void add(MasterReply.Entry entry) throws IOException {
+  private void add(String path, MasterReply.Entry entry) throws IOException {
     if (addOne(entry)) {
-      sendBelow(entry, true);
+      sendBelow(path, entry, true);
     }
   }
 
-  private void sendBelow(MasterReply.Entry top, boolean created) throws IOException {
+  private void sendBelow(String topPath, MasterReply.Entry top, boolean created)
+      throws IOException {
     Subtrees.walk(
         fs,
         0,
-        "/",
+        topPath,
         top,
         new Subtrees.Visitor() {
           @Override
@@ -180,7 +182,7 @@ final class TreeSender implements AutoCloseable {
           @Override
           public boolean visit(long parent, String path, MasterReply.Entry entry)
               throws IOException {
-            return addOne(entry);
+            return !skipped.test(path) && addOne(entry);
           }
 
           @Override
@@ -197,7 +199,7 @@ final class TreeSender implements AutoCloseable {
     Attr attr = entry.attr();
     TreeReply.Located known = inBase.take(attr);
     long link = attr.isDirectory() || attr.links() < 2 ? 0 : SnapshotIds.inode(attr.inode());
-    if (known != null) {
+    if (known != null && !skipped.test(known.path())) {
       emit(new Change.Attach(entry.name(), known.path()));
     } else if (link != 0 && !linked.add(link)) {
       emit(new Change.Link(entry.name(), link));

@@ -23,7 +23,7 @@ public record Trees(AshlarFileSystem fs, World world) {
       return;
     }
     try {
-      Restorer.requireNoSnapshots(fs, directory, 0);
+      Restorer.requireNoSnapshots(fs, directory, 0, _ -> false);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.PERMISSION) {
         throw e;

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /** Shared directories, whose size is their quota. */
 @NullMarked
 record DirectoryStorage(AshlarFileSystem fs) implements Storage {
-  private static final String READY = Records.ROOT + "/directories";
+  private static final String READY = ClusterDirectories.CSI_CLAIMS;
   private static final String UNFINISHED = Records.ROOT + "/unfinished";
 
   static String path(Id volume) {

@@ -3,6 +3,7 @@ package dev.ashlar.csi;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 record Records(AshlarFileSystem fs, String table) {
-  static final String ROOT = "/.csi";
+  static final String ROOT = ClusterDirectories.CSI;
 
   private String directory() {
     return ROOT + "/" + table;

@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
@@ -32,7 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 @NullMarked
 record Uploads(Storage storage) {
-  static final String BUCKET = ".s3-uploads";
+  static final String BUCKET = ClusterDirectories.UPLOADS;
 
   private static final Logger LOG = LoggerFactory.getLogger(Uploads.class);
   private static final SecureRandom RANDOM = new SecureRandom();

@@ -17,6 +17,7 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -51,7 +52,12 @@ public final class TreeQueries {
       case TreeRequest.Compare m -> {
         requireWholeTree(m.from());
         requireWholeTree(m.to());
-        yield new TreeComparison(t, m).page();
+        TreeReply.Differences page = new TreeComparison(t, m).page();
+        yield new TreeReply.Differences(
+            page.differences().stream()
+                .filter(d -> isOpen(d.oldPath() + "/" + d.name()) && isOpen(d.newPath()))
+                .toList(),
+            page.next());
       }
       case TreeRequest.LocateFiles m -> locate(m);
       case TreeRequest.GetFrozenAttr m -> new MasterReply.AttrReply(frozenAttr(visible(m.inode())));
@@ -70,6 +76,11 @@ public final class TreeQueries {
     } catch (Refusal tooDeep) {
       return false; // another tenant's directory must not fail the listing
     }
+  }
+
+  /** Whether a path in a tree that the sender may read as a whole is open to it. */
+  private boolean isOpen(String path) {
+    return permissions == null || !ClusterDirectories.isUpload(path);
   }
 
   private void requireWholeTree(long directory) {
@@ -155,7 +166,7 @@ public final class TreeQueries {
         examined++) {
       long inode = SnapshotIds.inode(m.inodes()[examined]);
       String path = tree.path(inode);
-      if (path != null) {
+      if (path != null && isOpen(path)) {
         found.add(new TreeReply.Located(path, tree.attr(inode)));
         characters += path.length();
       }

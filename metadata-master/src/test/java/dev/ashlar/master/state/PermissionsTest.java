@@ -37,6 +37,7 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.RandomRecords;
 import java.util.List;
 import java.util.function.BiFunction;
@@ -540,6 +541,65 @@ class PermissionsTest {
             ROOT,
             new PosixCommand.Delegate(
                 new PosixCommand.Hold(lease, 1), new Command.Mkdir(parent, "new", mode, 0, 0)));
+  }
+
+  @Test
+  void clusterDirectoriesAreClosedWhateverTheirModes() {
+    long csi = mkdir(ROOT, Attr.ROOT, ".csi", 0777);
+    long claim = mkdir(ROOT, csi, "claim", 0777);
+    long uploads = mkdir(ROOT, app, ".s3-uploads", 0777);
+    ok(ROOT, chmod(app, 0777));
+    for (long directory : List.of(csi, claim, uploads)) {
+      long file = mknod(ROOT, directory, "f", 0666);
+      for (Caller caller : List.of(ALICE, APP)) {
+        denied(caller, new Command.AcquireLease(file));
+        denied(caller, new Command.Mkdir(directory, "new", 0777, 0, 0));
+        denied(caller, new Command.Unlink(directory, "f"));
+        denied(caller, new Command.HardLink(file, app, "link"));
+        denied(caller, chmod(directory, 0));
+        World.refused(ErrorCode.PERMISSION, query(caller, new MasterRequest.GetAttr(file)));
+        World.refused(
+            ErrorCode.PERMISSION, query(caller, new MasterRequest.ReadDir(directory, "", 9)));
+      }
+    }
+    denied(APP, rename(app, ".s3-uploads", app, "mine"));
+    assertEquals(
+        uploads, World.attr(query(APP, new MasterRequest.Lookup(app, ".s3-uploads"))).inode());
+
+    w.apply(new ContentLogCommand.CountUsage());
+    ok(ROOT, new TreeCommand.CreateSnapshot(Attr.ROOT, "s", 1, false, 0));
+    for (String path : List.of("/.csi/f", "/srv/app/.s3-uploads/f")) {
+      for (String root : List.of("", "/.snapshots/s")) {
+        long inode = w.query(q -> q.resolve(root + path, true)).attr().inode();
+        World.refused(
+            ErrorCode.PERMISSION, query(ALICE, new MasterRequest.Resolve(root + path, true)));
+        World.refused(ErrorCode.PERMISSION, query(ALICE, new MasterRequest.GetAttr(inode)));
+      }
+    }
+
+    Caller pod = new Caller("pod", 1000, 100, "/.csi/claim", "");
+    assertEquals(List.of("claim"), list(pod, csi));
+    assertEquals(List.of("f"), list(pod, claim));
+  }
+
+  @Test
+  void limitedCallerCannotPutAnythingInThePlaceOfAClusterDirectory() {
+    ok(ROOT, chmod(Attr.ROOT, 0777));
+    mkdir(ALICE, Attr.ROOT, "mine", 0777);
+    for (String name : List.of(".csi", ".volumes", ".s3-uploads")) {
+      denied(ALICE, new Command.Symlink(Attr.ROOT, name, "mine", 0, 0));
+      denied(ALICE, new Command.Mknod(Attr.ROOT, name, 0644, 0, 0, ""));
+      denied(ALICE, rename(Attr.ROOT, "mine", Attr.ROOT, name));
+      assertEquals(
+          ErrorCode.PERMISSION, commit(ALICE, name + "/f", "user.a", false).refusal().code());
+    }
+    denied(ALICE, new Command.Mkdir(Attr.ROOT, ".csi", 0777, 0, 0));
+    for (String path : List.of("new/.s3-uploads/f", "new/.s3-uploads")) {
+      assertEquals(ErrorCode.PERMISSION, commit(ALICE, path, "user.a", false).refusal().code());
+    }
+    mkdir(VM, Attr.ROOT, ".volumes", 0777);
+    denied(ALICE, rename(Attr.ROOT, ".volumes", Attr.ROOT, "gone"));
+    mkdir(ALICE, tmp, ".csi", 0777);
   }
 
   @Test

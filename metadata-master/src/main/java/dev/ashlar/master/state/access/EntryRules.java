@@ -7,8 +7,10 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /** The permissions for adding, removing and renaming directory entries. */
@@ -35,7 +37,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     String path = permissions.requireLookup(directory, name).path();
     boolean ownRoot =
         path.equals(caller.path()) && Mode.of(t, directory.attr()).allows(caller, MODIFY);
-    if (!ownRoot && !new Scope(caller).isVolumeDirectory(path)) {
+    if (!ownRoot && !permissions.scope().isVolumeDirectory(path)) {
       create(parent, name, NodeType.DIRECTORY);
     }
   }
@@ -43,7 +45,8 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   /** Refuses an upload before its data is sent. The commit checks the name. */
   void stage(long parent) {
     if (parent != 0
-        && !new Scope(caller)
+        && !permissions
+            .scope()
             .isVolumeDirectory(permissions.locate(permissions.directory(parent)).path())) {
       permissions.require(parent, MODIFY);
     }
@@ -56,16 +59,20 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     }
   }
 
-  /** Directories below the first missing one are the caller's own, and need no check. */
+  /** Directories below the first missing one are the caller's own, so only their names matter. */
   void link(CommitFiles.Name name) {
     long parent = name.parent();
-    for (String directory : name.directories()) {
+    for (Iterator<String> directories = name.directories().iterator(); directories.hasNext(); ) {
+      String directory = directories.next();
       InodeRow existing = lookup(parent, directory);
       if (existing == null) {
         permissions.require(parent, MODIFY);
         if (NewInodes.isVolumeDirectory(parent, directory)) {
           throw permissions.denied(VolumeFiles.DIRECTORY, "a commit cannot create this directory");
         }
+        requireUnreserved(parent, directory);
+        directories.forEachRemaining(missing -> requireUnreserved(0, missing));
+        requireUnreserved(0, name.name());
         return;
       }
       parent = existing.attr().inode();
@@ -134,10 +141,21 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     if (type != NodeType.FILE || !isVolumeFile(parent, name)) {
       permissions.require(parent, MODIFY);
     }
+    requireUnreserved(parent, name);
+  }
+
+  /**
+   * @param parent 0 for a directory that does not exist yet
+   */
+  private void requireUnreserved(long parent, String name) {
+    if (permissions.scope().guarded() && ClusterDirectories.isReserved(parent, name)) {
+      throw permissions.denied(name, Permissions.CLOSED);
+    }
   }
 
   private boolean isVolumeFile(long parent, String name) {
-    return new Scope(caller)
+    return permissions
+        .scope()
         .isVolumeFile(permissions.locate(Inodes.directory(t, parent), name).path());
   }
 }

@@ -29,6 +29,8 @@ public final class Permissions {
   /** Access to the attributes only. */
   static final int STAT = 0;
 
+  static final String CLOSED = "the cluster's own directories are closed to limited credentials";
+
   /** Bounds the work for a file with many hard links. */
   private static final int MAX_LINKS = 4_096;
 
@@ -40,7 +42,11 @@ public final class Permissions {
   public Permissions(Tables t, Caller caller) {
     this.t = t;
     this.caller = caller;
-    scope = new Scope(caller);
+    scope = new Scope(caller, t.level() >= FeatureLevel.GUARDS);
+  }
+
+  Scope scope() {
+    return scope;
   }
 
   /** The files whose bytes the sender of the current command may replace with a copy. */
@@ -125,7 +131,7 @@ public final class Permissions {
     String path = name.path();
     return scope.isVolumeFile(path)
         || scope.leadsToVolume(path)
-        || ((scope.contains(path) || scope.leadsToSubtree(path)) && name.isReachableBy(caller));
+        || ((scope.shows(path) || scope.leadsToSubtree(path)) && name.isReachableBy(caller));
   }
 
   boolean isInScope(InodeRow row) {
@@ -216,7 +222,7 @@ public final class Permissions {
           entry.path(),
           scope.contains(entry.path()) || scope.leadsToSubtree(entry.path())
               ? "no search permission on its directory"
-              : limits());
+              : scope.isClosed(entry.path()) ? CLOSED : limits());
     }
     return entry;
   }
@@ -242,7 +248,9 @@ public final class Permissions {
         shown ? Inodes.path(t, inode) : "inode " + inode,
         isInScope(row)
             ? reason
-            : caller.path().equals("/") ? "no accessible path leads to it" : limits());
+            : shown && scope.isClosed(Inodes.path(t, inode))
+                ? CLOSED
+                : caller.path().equals("/") ? "no accessible path leads to it" : limits());
   }
 
   Refusal denied(String subject, String reason) {

@@ -107,7 +107,7 @@ public final class QueryGuard {
     if (isListable(m.inode())) {
       return queries.readDir(m.inode(), m.after(), m.limit());
     }
-    List<String> prefixes = new Scope(caller).entryPrefixes(permissions.locate(directory).path());
+    List<String> prefixes = permissions.scope().entryPrefixes(permissions.locate(directory).path());
     if (prefixes.isEmpty()) {
       throw permissions.denied(directory, "listing needs read and search permission");
     }
@@ -162,7 +162,7 @@ public final class QueryGuard {
 
   /** The log has no past modes, so a user sees changes in directories that it can list now. */
   private Optional<PosixReply.LoggedChange> visibleChange(PosixReply.LoggedChange change) {
-    Scope scope = new Scope(caller);
+    Scope scope = permissions.scope();
     boolean inside = scope.contains(change.path());
     if (scope.isVolumeFile(change.path())
         || (inside && (caller.uid() == 0 || change.path().equals(caller.path())))) {

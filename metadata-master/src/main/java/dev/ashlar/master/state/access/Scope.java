@@ -2,13 +2,29 @@ package dev.ashlar.master.state.access;
 
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Compares absolute paths with the path and volume limits of a caller. */
-record Scope(Caller caller) {
+/**
+ * Compares absolute paths with the path and volume limits of a caller.
+ *
+ * @param guarded whether the feature level closes the {@link ClusterDirectories}
+ */
+record Scope(Caller caller, boolean guarded) {
   boolean contains(String path) {
-    return !caller.path().isEmpty() && isWithin(path, caller.path());
+    return !caller.path().isEmpty() && isWithin(path, caller.path()) && !isClosed(path);
+  }
+
+  /** Whether a path leads into a cluster directory, and the caller's own path does not. */
+  boolean isClosed(String path) {
+    return guarded && ClusterDirectories.closedLength(path) > caller.path().length();
+  }
+
+  /** Whether this is in the caller's subtree, or a closed directory that is listed there. */
+  boolean shows(String path) {
+    return contains(path)
+        || (isClosed(path) && contains(path.substring(0, Math.max(1, path.lastIndexOf('/')))));
   }
 
   /** Whether this is the caller's subtree or a directory above it. */

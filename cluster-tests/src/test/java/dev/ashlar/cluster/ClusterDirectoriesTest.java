@@ -1,0 +1,129 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replicator;
+import dev.ashlar.replication.Restorer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Restoring the root, and receiving into it, leave the cluster's own directories alone. */
+class ClusterDirectoriesTest {
+  private static final List<String> OWN =
+      List.of("/.csi/directories", "/.volumes", "/buckets/.s3-uploads");
+
+  @TempDir Path dir;
+  private InProcessCluster cluster;
+  private AshlarFileSystem fs;
+
+  @BeforeEach
+  void start() throws IOException {
+    cluster = new InProcessCluster(dir, 1, 3).empty(); // a full stream needs an empty root
+    cluster.start();
+    fs = cluster.connect();
+  }
+
+  @AfterEach
+  void stop() {
+    fs.close();
+    cluster.close();
+  }
+
+  private long mkdirs(String path) throws AshlarException {
+    return fs.mkdirs(path, 0755).inode();
+  }
+
+  private List<String> list(String path) throws AshlarException {
+    return fs.stream(fs.resolve(path).attr().inode()).map(MasterReply.Entry::name).toList();
+  }
+
+  private void restore(TreeReply.Snapshot snapshot, String... path) throws IOException {
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(path), _ -> {});
+  }
+
+  @Test
+  void restoreLeavesThemAlone() throws IOException {
+    for (String own : OWN) {
+      mkdirs(own + "/old");
+    }
+    mkdirs("/moved/inner");
+    mkdirs("/.csi/directories/claim/lost");
+    TreeReply.Snapshot snapshot = fs.snapshots().create(Attr.ROOT, "s");
+    for (String own : OWN) {
+      fs.rmdir(mkdirs(own), "old");
+      fs.snapshots().create(mkdirs(own + "/new"), "own");
+    }
+    long claim = mkdirs("/.csi/directories/claim");
+    fs.rmdir(claim, "lost");
+    fs.rename(Attr.ROOT, "moved", claim, "moved", true, false);
+    mkdirs("/added");
+
+    restore(snapshot);
+    assertEquals(List.of(".csi", ".volumes", "buckets", "moved"), list("/"));
+    assertEquals(List.of("inner"), list("/moved"));
+    assertEquals(List.of("claim", "new"), list("/.csi/directories"));
+    assertEquals(List.of("moved"), list("/.csi/directories/claim"));
+    assertEquals(List.of("new"), list("/.volumes"));
+    assertEquals(List.of("new"), list("/buckets/.s3-uploads"));
+
+    assertEquals(
+        ErrorCode.INVALID,
+        assertThrows(AshlarException.class, () -> restore(snapshot, ".csi")).code());
+    restore(snapshot, ".csi", "directories", "claim");
+    assertEquals(List.of("lost"), list("/.csi/directories/claim"));
+  }
+
+  @Test
+  void receiveLeavesThemAlone() throws IOException {
+    String top = "/.csi/source"; // outside the tree that is received
+    for (String own : OWN) {
+      fs.mknod(mkdirs(top + own + "/sent"), "file", 0644, "");
+    }
+    mkdirs("/.volumes/local");
+    List<String> notices = new ArrayList<>();
+    Replicator replicator =
+        new Replicator(
+            RealWorld.INSTANCE,
+            new DirectoryReplica(fs, RealWorld.INSTANCE, top, _ -> {}),
+            new DirectoryReplica(fs, RealWorld.INSTANCE, "/", notices::add),
+            "test",
+            2,
+            _ -> {});
+    replicator.round(false, true);
+    assertEquals(List.of(), list("/buckets"));
+    assertEquals(2, notices.size(), notices::toString);
+
+    for (boolean force : new boolean[] {false, true}) {
+      for (String own : OWN) {
+        mkdirs(own + "/local/" + force);
+        mkdirs(top + own + "/sent/" + force);
+      }
+      mkdirs(top + "/data/" + force);
+      if (force) {
+        mkdirs("/stray");
+      }
+      replicator.round(force, true);
+    }
+    assertEquals(List.of(".csi", ".volumes", "buckets", "data"), list("/"));
+    assertEquals(List.of("false", "true"), list("/data"));
+    for (String own : OWN) {
+      assertEquals(List.of("local"), list(own));
+      assertEquals(List.of("false", "true"), list(own + "/local"));
+    }
+  }
+}
