@@ -1,11 +1,18 @@
-"""System calls on the mounts a and b, which show the same directory. Run by MountTest."""
-import ctypes, errno, fcntl, mmap, os, random, shutil, stat, struct, subprocess, time, unittest
+"""System calls on the mounts a and b, which show the same directory. Run by MountSystemCallsTest."""
+import contextlib, ctypes, errno, fcntl, itertools, mmap, os, random, shutil, stat, struct, subprocess, threading, time, unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 MIB = 1 << 20
 NOBODY = dict(user=65534, group=65533, extra_groups=[])
 libc = ctypes.CDLL(None, use_errno=True)
+ACCESS_ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
+
+
+def acl(rights, other=0):
+    """An ACL with an entry for the user nobody."""
+    entries = (1, 7, -1), (2, rights, NOBODY["user"]), (4, 0, -1), (16, rights or 7, -1), (32, other, -1)
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
 
 
 class Case(unittest.TestCase):
@@ -258,11 +265,230 @@ class Names(Case):
         self.assertEqual((stat.S_IFCHR, 0, "text"), (left.st_mode, left.st_rdev, (self.b / "new").read_text()))
 
 
+class ReplacedNames(Case):
+    """Mount a has just used a name when mount b gives it to another inode."""
+
+    def each_replacement(self, make):
+        """Yields a path on mount a and on mount b. make(path, text) creates the old and the new inode."""
+        for way in "overwritten", "backed up", "parent renamed", "parent removed":
+            here, there = self.a / way, self.b / way
+            (here / "parent").mkdir(parents=True)
+            make(here / "parent/name", "old")
+            (there / "next").mkdir()
+            make(there / "next/name", "newer")
+            os.listdir(here / "parent")
+            os.lstat(here / "parent/name")
+            if way == "parent renamed":
+                os.rename(there / "parent", there / "backup")
+            elif way == "parent removed":
+                shutil.rmtree(there / "parent")
+            elif way == "backed up" or (there / "parent/name").is_dir():
+                os.rename(there / "parent/name", there / "backup")
+            moved = "" if way.startswith("parent") else "name"
+            os.rename(there / "next" / moved, there / "parent" / moved)
+            yield here / "parent/name", there / "parent/name"
+
+    def check(self, condition, *makers):
+        for make in makers or (self.file,):
+            self.a, self.b = self.a / make.__name__, self.b / make.__name__
+            for here, there in self.each_replacement(make):
+                self.assertTrue(condition(here, there), here)
+
+    def file(self, path, text):
+        path.write_text(text)
+        os.setxattr(path, "user." + text, b"")
+
+    def directory(self, path, text):
+        path.mkdir()
+        os.setxattr(path, "user." + text, b"")
+
+    def test_read(self):
+        self.check(lambda here, _: here.read_text() == "newer")
+
+    def test_append(self):
+        def append(here, there):
+            with open(here, "a") as file:
+                file.write("!")
+            return there.read_text() == "newer!"
+
+        self.check(append)
+
+    def test_stat(self):
+        self.check(lambda here, there: here.stat().st_ino == there.stat().st_ino, self.file, self.directory)
+
+    def test_listxattr(self):
+        self.check(lambda here, _: os.listxattr(here) == ["user.newer"], self.file, self.directory)
+
+    def test_changes(self):
+        def change(here, there):
+            os.chmod(here, 0o751)
+            os.chown(here, 12, 34)
+            os.setxattr(here, "user.added", b"")
+            os.removexattr(here, "user.newer")
+            os.utime(here, (1, 2))
+            s = there.stat()
+            return (s.st_mode & 0o777, s.st_uid, s.st_mtime, os.listxattr(there)) == (0o751, 12, 2, ["user.added"])
+
+        self.check(change, self.file, self.directory)
+
+    def test_truncate(self):
+        self.check(lambda here, there: os.truncate(here, 1) or there.read_text() == "n")
+
+    def test_link(self):
+        self.check(lambda here, there: os.link(here, f"{here}2") or os.path.samefile(there, f"{there}2"))
+
+    def test_rename(self):
+        self.check(lambda here, there: os.rename(here, f"{here}2") or Path(f"{there}2").read_text() == "newer")
+
+    def test_opendir(self):
+        def filled(path, text):
+            (path / text).mkdir(parents=True)
+
+        self.check(lambda here, _: os.listdir(here) == ["newer"], filled)
+
+    def test_access_and_exec(self):
+        def script(path, text):
+            path.write_text("#!/bin/sh\necho " + text)
+            path.chmod(0o644 if text == "old" else 0o755)
+
+        self.check(lambda here, _: os.access(here, os.X_OK) and subprocess.check_output([here]) == b"newer\n", script)
+
+    def test_readlink_of_a_former_file(self):
+        def link(path, text):
+            path.touch() if text == "old" else path.symlink_to(text)
+
+        self.check(lambda here, _: os.readlink(here) == "newer", link)
+
+    def test_other_name_of_a_hard_link_is_replaced(self):
+        self.here.write_text("kept")
+        os.link(self.here, self.a / "other")
+        os.listdir(self.a)
+        (self.b / "other").unlink()
+        (self.b / "other").write_text("new")
+        self.assertEqual(("kept", "new"), (self.here.read_text(), (self.a / "other").read_text()))
+
+    def test_names_that_are_replaced_during_the_calls(self):
+        done = threading.Event()
+
+        def replace(name, make):
+            while not done.is_set():
+                temporary = self.b / str(threading.get_ident())
+                make(temporary)
+                temporary.rename(self.b / name)
+
+        makers = {"file": lambda path: self.file(path, "text"), "link": lambda path: path.symlink_to("file")}
+        for name, make in makers.items():
+            make(self.b / name)
+        with ThreadPoolExecutor(4) as pool:
+            writers = [pool.submit(replace, *maker) for maker in makers.items() for _ in range(2)]
+            try:
+                for _ in range(15):
+                    self.assertEqual("text", (self.a / "link").read_text())
+                    self.assertIn("user.text", os.listxattr(self.here))
+                    open(self.here, "r+").close()
+                    self.here.chmod(0o600)
+                    os.setxattr(self.here, "user.other", b"")
+            finally:
+                done.set()
+            for writer in writers:
+                writer.result()
+
+    def test_directory_that_this_mount_created_is_replaced(self):
+        self.a.rmdir()
+        self.assertFalse(self.a.exists())
+        self.a.mkdir()
+        self.b.rmdir()
+        self.assertFalse(self.a.exists())
+
+
+class Rights(Case):
+    """Mount b withdraws a right. Mount a keeps getting fresh attributes of the inode, under ever new names."""
+
+    @contextlib.contextmanager
+    def as_nobody(self):
+        libc.setfsuid(NOBODY["user"])
+        libc.setfsgid(NOBODY["group"])
+        try:
+            yield
+        finally:
+            libc.setfsuid(0)
+            libc.setfsgid(0)
+
+    def may_read(self, path, directory=None):
+        try:
+            with self.as_nobody():
+                os.close(os.open(path, os.O_RDONLY, dir_fd=directory))
+            return True
+        except PermissionError:
+            return False
+
+    def new_names(self, name, give=os.rename):
+        for n in itertools.count():
+            give(self.b / name, self.b / str(n))
+            name = str(n)
+            yield self.a / name
+
+    def check_directory(self, attempt):
+        """attempt(path, descriptor) tries to read the file in a directory."""
+        withdrawals = {
+            "entry": (lambda d: os.setxattr(d, ACCESS_ACL, acl(5)), lambda d: os.setxattr(d, ACCESS_ACL, acl(4))),
+            "denial": (lambda d: d.chmod(0o775), lambda d: os.setxattr(d, ACCESS_ACL, acl(0, other=5))),
+            "mode": (lambda d: d.chmod(0o755), lambda d: d.chmod(0o750)),
+            "owner": (lambda d: os.chown(d, NOBODY["user"], 0), lambda d: os.chown(d, 0, 0)),
+        }
+        top = self.a, self.b
+        for kind, (grant, withdraw) in withdrawals.items():
+            with self.subTest(kind):
+                self.a, self.b = (path / kind for path in top)
+                self.b.mkdir()
+                (self.b / "team").mkdir(0o700)
+                (self.b / "team/file").touch()
+                grant(self.b / "team")
+                descriptor = self.open(self.a / "team", os.O_RDONLY)
+                self.assertTrue(attempt(self.a / "team", descriptor))
+                withdraw(self.b / "team")
+                names = self.new_names("team")
+                self.eventually(lambda: not attempt(next(names), descriptor))
+
+    def test_renamed_directory(self):
+        self.check_directory(lambda path, _: self.may_read(path / "file"))
+
+    def test_listed_directory(self):
+        self.check_directory(lambda path, _: os.listdir(path.parent) and self.may_read(path / "file"))
+
+    def test_open_directory(self):
+        self.check_directory(lambda path, descriptor: path.exists() and self.may_read("file", descriptor))
+
+    def test_working_directory(self):
+        def attempt(path, descriptor):
+            path.stat()
+            with contextlib.chdir(descriptor):
+                return self.may_read("file")
+
+        self.check_directory(attempt)
+
+    def test_hard_link(self):
+        self.there.touch(0o600)
+        os.setxattr(self.there, ACCESS_ACL, acl(4))
+        self.assertTrue(self.may_read(self.here))
+        os.setxattr(self.there, ACCESS_ACL, acl(0))
+        names = self.new_names("file", os.link)
+        self.eventually(lambda: not self.may_read(next(names)))
+
+    def test_default_acl(self):
+        (self.b / "team").mkdir()
+        os.setxattr(self.b / "team", DEFAULT_ACL, acl(7))
+        self.assertEqual(acl(7), os.getxattr(self.a / "team", DEFAULT_ACL))
+        os.setxattr(self.b / "team", DEFAULT_ACL, acl(0))
+        (self.a / "team/file").touch()
+        self.assertFalse(self.may_read(self.b / "team/file"))
+        names = self.new_names("team")
+        self.eventually(lambda: os.getxattr(next(names), DEFAULT_ACL) == acl(0))
+
+
 class Attributes(Case):
     def test_default_acl_replaces_the_umask_and_is_enforced(self):
-        entries = (1, 7, -1), (2, 6, NOBODY["user"]), (4, 0, -1), (16, 6, -1), (32, 0, -1)
-        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
-        os.setxattr(self.a, "system.posix_acl_default", acl)
+        os.setxattr(self.a, DEFAULT_ACL, acl(6))
         self.here.touch(0o666)
         self.assertEqual(0o660, stat.S_IMODE(self.there.stat().st_mode))
         append = ["sh", "-c", f"echo text >>{self.here}"]

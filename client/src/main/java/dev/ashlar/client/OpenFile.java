@@ -269,6 +269,14 @@ public final class OpenFile implements Closeable {
     }
   }
 
+  /**
+   * Keeps the inode until this handle is closed, even if another client removes its last name.
+   * Opening for writing implies this; opening for reading keeps only the content.
+   */
+  public void retain() throws AshlarException {
+    table.retain(inode());
+  }
+
   /** Like {@link #close}, but returns at once and only logs a failure. Call {@link #sync} first. */
   public void closeInBackground() {
     try {

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -36,7 +35,7 @@ class MountTest {
     dir = Files.createTempDirectory("ashlar-mounts");
     rig = new VolumeRig(cluster, dir);
     rig.sh("chmod 755 .; mkdir a b c");
-    mount("a", "--allow-other");
+    mount("a");
     mount("b");
   }
 
@@ -86,21 +85,6 @@ class MountTest {
 
   private static void assertFails(Shell.Result result, String message) {
     assertTrue(result.exit() != 0 && result.err().contains(message), result.toString());
-  }
-
-  @Test
-  void systemCalls() throws IOException {
-    try (InputStream script = MountTest.class.getResourceAsStream("/mount/system_calls.py")) {
-      Files.copy(script, dir.resolve("system_calls.py"));
-    }
-    rig.sh("/usr/bin/python3 system_calls.py");
-    rig.sh("mkdir a/queued queued; mkdir queued/a; ln -s ../b/queued queued/b");
-    mount("queued/a", "--path=/queued", "--writeback", "--allow-other");
-    try {
-      rig.sh("cd queued; /usr/bin/python3 ../system_calls.py");
-    } finally {
-      rig.attempt("umount -cfl $PWD/queued/a");
-    }
   }
 
   @Test

@@ -50,29 +50,33 @@ public final class AshlarMount implements Closeable {
       FuseDevice device,
       Duration timeout,
       boolean writeBack,
+      boolean cacheNames,
       boolean acls) {
     this.device = device;
     posix = new PosixFileSystem(fs, PosixOptions.DEFAULT.withGrace(GRACE).withWriteBack(writeBack));
     Inodes inodes =
-        new Inodes(root, posix, new CachedNames(System::nanoTime), new LastAttributes());
+        new Inodes(root, posix, cacheNames ? Inodes.TTL : Duration.ZERO, new LastAttributes());
     HandleTable handles = new HandleTable();
     OutageRetry retry = new OutageRetry(timeout);
     MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
-    PathGuard paths = new PathGuard(posix, inodes, inodes.names(), device);
-    MountXattrs xattrs = new MountXattrs(posix, inodes, handles, acls);
+    RetriedCalls retried = new RetriedCalls(posix);
+    MountXattrs xattrs = new MountXattrs(posix, inodes, handles, new AclExpiry(device), acls);
     Set<FuseFileSystem.Feature> features =
         EnumSet.complementOf(EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO));
     if (!acls) {
       features.remove(FuseFileSystem.Feature.ACLS);
     }
+    if (!cacheNames) {
+      features.remove(FuseFileSystem.Feature.READDIRPLUS);
+    }
     operations =
         new FuseFileSystem(
-            new MountNames(posix, inodes, handles, paths, xattrs, volumes),
+            new MountNames(posix, inodes, handles, retried, xattrs, volumes),
             new MountAttributes(fs, posix, inodes, handles, retry, volumes),
-            new MountDirectories(posix, inodes, paths, volumes),
-            new MountFiles(posix, inodes, handles, paths, xattrs, device, retry, volumes),
+            new MountDirectories(posix, inodes, volumes),
+            new MountFiles(posix, inodes, handles, retried, xattrs, device, retry, volumes),
             xattrs,
-            new MountLocks(posix.locks(), inodes, handles, paths, device, timeout),
+            new MountLocks(posix.locks(), inodes, handles, device, timeout),
             ErrorNumbers::of,
             features,
             READERS);
@@ -88,6 +92,7 @@ public final class AshlarMount implements Closeable {
    *
    * @param timeout how long requests wait for the cluster; also the master deadline of {@code fs}
    * @param writeBack see {@link PosixOptions#withWriteBack}
+   * @param cacheNames whether a path may lead to a file that another client has just replaced
    */
   public static AshlarMount start(
       AshlarFileSystem fs,
@@ -95,7 +100,8 @@ public final class AshlarMount implements Closeable {
       Path target,
       MountOptions options,
       Duration timeout,
-      boolean writeBack)
+      boolean writeBack,
+      boolean cacheNames)
       throws IOException {
     prepare(target);
     Attr root = fs.resolve(remote).attr();
@@ -113,7 +119,13 @@ public final class AshlarMount implements Closeable {
     boolean acls = fs.featureLevel() >= FeatureLevel.STEPWISE;
     AshlarMount mount =
         new AshlarMount(
-            fs, root.inode(), FuseDevice.mount(target, options), timeout, writeBack, acls);
+            fs,
+            root.inode(),
+            FuseDevice.mount(target, options),
+            timeout,
+            writeBack,
+            cacheNames,
+            acls);
     try {
       mount.serve();
     } catch (IOException | RuntimeException e) {

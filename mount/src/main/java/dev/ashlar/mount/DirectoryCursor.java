@@ -78,9 +78,7 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
       if (!reply.fits(entry.name())) {
         return;
       }
-      NodeInfo info =
-          inodes.describeListed(
-              inode, entry.name(), volumes.seen(inode, entry.name(), entry.attr()));
+      NodeInfo info = inodes.describeEntry(volumes.seen(inode, entry.name(), entry.attr()));
       position = listed.add(position, entry.name());
       reply.add(entry.name(), DOTS + position, info.stat().ino(), info.stat().mode(), info);
     }

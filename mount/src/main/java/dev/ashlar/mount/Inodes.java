@@ -1,24 +1,24 @@
 package dev.ashlar.mount;
 
 import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.mount.linux.FileStat;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.NodeRequest;
 import java.time.Duration;
 import org.jspecify.annotations.NullMarked;
 
 /**
  * Translates between inodes and the kernel's nodes. Inode numbers are never reused, so they serve
  * as node ids and no table is needed.
+ *
+ * @param nameTtl how long the kernel may cache a name. It answers many calls on a cached name
+ *     without a request, so only zero makes every call by path act on the current file
  */
 @NullMarked
-record Inodes(long root, PosixFileSystem posix, CachedNames names, LastAttributes last) {
+record Inodes(long root, PosixFileSystem posix, Duration nameTtl, LastAttributes last) {
   static final Duration TTL = Duration.ofMillis(500);
   private static final int SECTOR = 512;
 
@@ -35,31 +35,12 @@ record Inodes(long root, PosixFileSystem posix, CachedNames names, LastAttribute
     return describe(attr, Duration.ZERO, TTL);
   }
 
-  /**
-   * A file's name is not cached, because checking it at the next open would cost as much as a
-   * lookup.
-   */
-  NodeInfo describeEntry(long parent, String name, Attr attr) throws AshlarException {
-    return describeName(parent, name, attr, attr.isDirectory() || posix.isDelegated(attr.inode()));
+  /** Attributes with the name that led to them. */
+  NodeInfo describeEntry(Attr attr) throws AshlarException {
+    return describe(attr, nameTtl, TTL);
   }
 
-  /** Listed names are cached, or {@code ls -l} would need a request per file. */
-  NodeInfo describeListed(long parent, String name, Attr attr) throws AshlarException {
-    return describeName(parent, name, attr, true);
-  }
-
-  /** A symbolic link is never cached, because nothing tells that a path led through it. */
-  private NodeInfo describeName(long parent, String name, Attr attr, boolean worthCaching)
-      throws AshlarException {
-    boolean cached =
-        names.add(
-            new NodeRequest.Link(parent, name, attr.inode()),
-            FuseCaller.current().pid(),
-            worthCaching && attr.type() != FileType.SYMLINK);
-    return describe(attr, cached ? TTL : Duration.ZERO, TTL);
-  }
-
-  NodeInfo describe(Attr a, Duration nameTtl, Duration attributeTtl) throws AshlarException {
+  NodeInfo describe(Attr a, Duration entryTtl, Duration attributeTtl) throws AshlarException {
     last.put(a);
     FileStat stat =
         new FileStat(
@@ -74,6 +55,6 @@ record Inodes(long root, PosixFileSystem posix, CachedNames names, LastAttribute
             FileStat.Time.ofNanos(a.accessedNs()),
             FileStat.Time.ofNanos(a.modifiedNs()),
             FileStat.Time.ofNanos(a.changedNs()));
-    return new NodeInfo(node(a.inode()), stat, nameTtl, attributeTtl);
+    return new NodeInfo(node(a.inode()), stat, entryTtl, attributeTtl);
   }
 }

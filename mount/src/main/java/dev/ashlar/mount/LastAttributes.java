@@ -48,6 +48,11 @@ final class LastAttributes {
         directory, (_, open) -> open.count == 1 ? null : new Open(open.attr, open.count - 1));
   }
 
+  synchronized boolean isRegularFile(long inode) {
+    Attr last = ordinary.get(inode);
+    return last != null && NodeType.of(last) == NodeType.FILE;
+  }
+
   /** The attributes of an inode that no longer exists. Fails with ESTALE if they are forgotten. */
   synchronized Attr ofRemoved(long inode) {
     Open open = openDirectories.get(inode);

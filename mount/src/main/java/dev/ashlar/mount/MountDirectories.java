@@ -7,11 +7,10 @@ import org.jspecify.annotations.NullMarked;
 
 /** Opens and syncs directories. */
 @NullMarked
-record MountDirectories(PosixFileSystem posix, Inodes inodes, PathGuard paths, MountVolumes volumes)
+record MountDirectories(PosixFileSystem posix, Inodes inodes, MountVolumes volumes)
     implements DirectoryOperations {
   @Override
-  public Cursor opendir(long node) throws IOException {
-    paths.check(inodes.inode(node));
+  public Cursor opendir(long node) {
     return new DirectoryCursor(posix, inodes, volumes, inodes.inode(node));
   }
 

@@ -27,7 +27,7 @@ record MountFiles(
     PosixFileSystem posix,
     Inodes inodes,
     HandleTable handles,
-    PathGuard paths,
+    RetriedCalls retried,
     MountXattrs xattrs,
     KernelCache kernel,
     OutageRetry retry,
@@ -55,9 +55,7 @@ record MountFiles(
                     xattrs.permissions(node),
                     MountNames.owner(node),
                     true));
-    return new CreateReply(
-        inodes.describeEntry(inodes.inode(node.parent()), node.name(), file.attr()),
-        register(file, flags));
+    return new CreateReply(inodes.describeEntry(file.attr()), register(file, flags));
   }
 
   @Override
@@ -75,8 +73,10 @@ record MountFiles(
       volumes.checkFile(inodes.inode(node));
     }
     long startedNs = System.nanoTime();
-    OpenFile file = ErrorNumbers.onInode(() -> paths.open(inodes.inode(node), mode));
-    if (file.attr().links() == 0 && handles.count(file.inode()) == 0) {
+    OpenFile file = ErrorNumbers.onInode(() -> posix.open(inodes.inode(node), mode));
+    if (file.attr().links() == 0
+        && handles.count(file.inode()) == 0
+        && !retried.keepsFile(file.inode())) {
       file.closeInBackground();
       throw new Errno(Errno.ESTALE, "deleted file");
     }

@@ -16,14 +16,13 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Implements FUSE locks as cluster-wide locks. A grant makes the previous holder's writes and names
- * visible. Thread-safe.
+ * Implements FUSE locks as cluster-wide locks. A grant makes the previous holder's writes visible.
+ * Thread-safe.
  */
 final class MountLocks implements LockOperations {
   private final FileLocks locks;
   private final Inodes inodes;
   private final HandleTable handles;
-  private final PathGuard paths;
   private final KernelCache kernel;
 
   /**
@@ -35,13 +34,7 @@ final class MountLocks implements LockOperations {
   private final PendingUnlocks releasing;
 
   MountLocks(
-      FileLocks locks,
-      Inodes inodes,
-      HandleTable handles,
-      PathGuard paths,
-      KernelCache kernel,
-      Duration timeout) {
-    this.paths = paths;
+      FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel, Duration timeout) {
     this.releasing = new PendingUnlocks(timeout);
     this.locks = locks;
     this.inodes = inodes;
@@ -82,7 +75,6 @@ final class MountLocks implements LockOperations {
       kernel.invalidatePages(inodes.node(attr.inode()), 0);
       handles.markCached(attr.inode(), attr.version());
     }
-    paths.expireStaleNames();
     return true;
   }
 

@@ -7,23 +7,18 @@ import dev.ashlar.mount.fuse.NameOperations;
 import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.mount.linux.Errno;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
-import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
 
-/**
- * Implements the FUSE namespace operations. The kernel looks a new name up just before it creates
- * it, so only the other operations check their paths.
- */
+/** Implements the FUSE namespace operations. */
 @NullMarked
 record MountNames(
     PosixFileSystem posix,
     Inodes inodes,
     HandleTable handles,
-    PathGuard paths,
+    RetriedCalls retried,
     MountXattrs xattrs,
     MountVolumes volumes)
     implements NameOperations {
@@ -38,18 +33,18 @@ record MountNames(
         || name.equals("..")) { // for a file handle, which may be that of any inode
       return inodes.describe(name.equals(".") ? posix.getattr(directory) : posix.parent(directory));
     }
-    Attr attr = paths.lookup(directory, name);
-    if (attr == null) {
-      throw new Errno(Errno.ENOENT, "lookup");
-    }
-    return inodes.describeEntry(directory, name, volumes.seen(directory, name, attr));
+    return inodes.describeEntry(volumes.seen(directory, name, retried.lookup(directory, name)));
+  }
+
+  @Override
+  public void expectRetry() {
+    retried.expect();
   }
 
   @Override
   public NodeInfo mkdir(NewNode node) throws IOException {
     long parent = inodes.inode(node.parent());
-    return describe(
-        node,
+    return inodes.describeEntry(
         volumes.seen(
             parent,
             node.name(),
@@ -58,8 +53,7 @@ record MountNames(
 
   @Override
   public NodeInfo mknod(NewNode node, int rdev) throws IOException {
-    return describe(
-        node,
+    return inodes.describeEntry(
         posix.mknod(
             inodes.inode(node.parent()),
             node.name(),
@@ -71,43 +65,34 @@ record MountNames(
 
   @Override
   public NodeInfo symlink(NewNode node, String target) throws IOException {
-    return describe(
-        node, posix.symlink(inodes.inode(node.parent()), node.name(), target, owner(node)));
-  }
-
-  private NodeInfo describe(NewNode node, Attr attr) throws AshlarException {
-    return inodes.describeEntry(inodes.inode(node.parent()), node.name(), attr);
+    return inodes.describeEntry(
+        posix.symlink(inodes.inode(node.parent()), node.name(), target, owner(node)));
   }
 
   @Override
   public String readlink(long node) throws IOException {
-    return ErrorNumbers.onInode(() -> posix.readlink(inodes.inode(node)));
+    long inode = inodes.inode(node);
+    String kept = retried.linkTarget(inode);
+    return kept != null ? kept : ErrorNumbers.onInode(() -> posix.readlink(inode));
   }
 
   @Override
   public NodeInfo link(long node, long parent, String name) throws IOException {
-    paths.check(inodes.inode(node));
     volumes.checkFile(inodes.inode(node)); // the other name would not be guarded
-    return inodes.describeEntry(
-        inodes.inode(parent), name, posix.link(inodes.inode(node), inodes.inode(parent), name));
+    return inodes.describeEntry(posix.link(inodes.inode(node), inodes.inode(parent), name));
   }
 
   @Override
   public void unlink(long parent, String name) throws IOException {
     long directory = inodes.inode(parent);
-    paths.check(directory);
     volumes.checkEntry(directory, name);
     posix.unlink(directory, name);
-    inodes.names().remove(directory, name);
     handles.attributesChanged();
   }
 
   @Override
   public void rmdir(long parent, String name) throws IOException {
-    long directory = inodes.inode(parent);
-    paths.check(directory);
-    posix.rmdir(directory, name);
-    inodes.names().remove(directory, name);
+    posix.rmdir(inodes.inode(parent), name);
   }
 
   @Override
@@ -118,7 +103,6 @@ record MountNames(
     }
     long from = inodes.inode(parent);
     long to = inodes.inode(newParent);
-    paths.check(from, to);
     volumes.checkEntry(from, name);
     volumes.checkEntry(to, newName);
     boolean noReplace = (flags & RENAME_NOREPLACE) != 0;
@@ -134,7 +118,6 @@ record MountNames(
             return true;
           });
     }
-    inodes.names().rename(from, name, to, newName, flags == RENAME_EXCHANGE);
     handles.attributesChanged();
     volumes.named(to, newName);
   }

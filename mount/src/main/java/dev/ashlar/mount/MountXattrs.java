@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * @param acls whether the cluster stores access control lists, and the kernel enforces them
  */
 @NullMarked
-record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, boolean acls)
+record MountXattrs(
+    PosixFileSystem posix, Inodes inodes, HandleTable handles, AclExpiry aclExpiry, boolean acls)
     implements XattrOperations {
   /**
    * Reading this attribute syncs the mount. Unlike an fsync, it needs no request to open anything.
@@ -58,13 +59,26 @@ record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, bo
       ErrorNumbers.syncing(posix::sync);
       return new byte[0];
     }
+    if (Acl.isAttribute(name)) {
+      aclExpiry.schedule(node);
+    }
     byte[] value =
         ErrorNumbers.<byte @Nullable []>unlessRemoved(
-            () -> posix.xattrs().get(inodes.inode(node), checked(name)), () -> null);
+            () -> posix.xattrs().get(inodes.inode(node), checked(name)),
+            () -> ofRemoved(node, null));
     if (value == null) {
       throw new Errno(Errno.ENODATA, name);
     }
     return value;
+  }
+
+  /** A call for a regular file that is not open has come by a name, and is retried. */
+  private <T extends @Nullable Object> T ofRemoved(long node, T none) {
+    long inode = inodes.inode(node);
+    if (handles.count(inode) == 0 && inodes.last().isRegularFile(inode)) {
+      throw new Errno(Errno.ESTALE, "removed file");
+    }
+    return none;
   }
 
   @Override
@@ -74,10 +88,11 @@ record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, bo
     ErrorNumbers.mapping(
         ErrorCode.TOO_LARGE,
         Errno.E2BIG,
-        () -> {
-          posix.xattrs().set(inode, checked(name), value, create, replace);
-          return true;
-        });
+        () ->
+            ErrorNumbers.onInode(() -> {
+              posix.xattrs().set(inode, checked(name), value, create, replace);
+              return true;
+            }));
     handles.attributesChanged();
     if (name.equals(Acl.ACCESS) && FuseCaller.current().uid() != 0) { // like a chmod
       Attr attr = posix.getattr(inode);
@@ -90,7 +105,7 @@ record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, bo
   @Override
   public List<String> list(long node) throws IOException {
     return ErrorNumbers.unlessRemoved(
-            () -> posix.xattrs().list(inodes.inode(node)), List::<String>of)
+            () -> posix.xattrs().list(inodes.inode(node)), () -> ofRemoved(node, List.<String>of()))
         .stream()
         .filter(this::isSupported)
         .toList();
@@ -99,7 +114,10 @@ record MountXattrs(PosixFileSystem posix, Inodes inodes, HandleTable handles, bo
   @Override
   public void remove(long node, String name) throws IOException {
     try {
-      posix.xattrs().remove(inodes.inode(node), checked(name));
+      ErrorNumbers.onInode(() -> {
+        posix.xattrs().remove(inodes.inode(node), checked(name));
+        return true;
+      });
       handles.attributesChanged();
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NO_ATTRIBUTE || !Acl.isAttribute(name)) {

@@ -72,6 +72,11 @@ public final class MountCommand implements CliCommand {
         .addOption(null, "allow-other", false, "admit other users, subject to file permissions")
         .addOption(
             null, "writeback", false, "queue changes to new directories, which is much faster")
+        .addOption(
+            null,
+            "cache-names",
+            false,
+            "walk paths faster, but see others' renames up to 0.5s late")
         .addOption(null, "foreground", false, "keep running until unmounted")
         .addOption(
             NbdCommand.value(
@@ -124,7 +129,8 @@ public final class MountCommand implements CliCommand {
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
         Monitor monitor = HttpOption.open(http, fs.credentials(), 1);
         AshlarMount mount =
-            AshlarMount.start(fs, remote, target, options, timeout, in.has("writeback"))) {
+            AshlarMount.start(
+                fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"))) {
       if (monitor != null) {
         mount.observe(monitor.metrics().mount(target.normalize().toString()));
         monitor.addGateway(fs, config.masters());

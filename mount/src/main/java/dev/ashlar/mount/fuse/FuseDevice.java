@@ -4,7 +4,6 @@ import dev.ashlar.mount.linux.Errno;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.Libc;
 import dev.ashlar.mount.linux.MountOptions;
-import dev.ashlar.protocol.FileNames;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -26,8 +25,6 @@ public final class FuseDevice implements KernelCache, Closeable {
   static final int OUT_HEADER = 16;
   private static final Logger LOG = LoggerFactory.getLogger(FuseDevice.class);
   private static final int NOTIFY_INVAL_INODE = 2;
-  private static final int NOTIFY_INVAL_ENTRY = 3;
-  private static final int EXPIRE_ONLY = 1;
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final KernelMount mount;
@@ -124,20 +121,6 @@ public final class FuseDevice implements KernelCache, Closeable {
   @Override
   public void invalidatePages(long node, long fromOffset) {
     send(message(24).putLong(node).putLong(fromOffset).putLong(0), NOTIFY_INVAL_INODE, 0);
-  }
-
-  @Override
-  public void expireName(long parent, String name) {
-    byte[] bytes = FileNames.toBytes(name);
-    send(
-        message(17 + bytes.length)
-            .putLong(parent)
-            .putInt(bytes.length)
-            .putInt(EXPIRE_ONLY)
-            .put(bytes)
-            .put((byte) 0),
-        NOTIFY_INVAL_ENTRY,
-        0);
   }
 
   /** Unmounts by force: a copy in another mount namespace would keep the connection alive. */

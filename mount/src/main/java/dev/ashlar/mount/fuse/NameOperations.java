@@ -11,6 +11,9 @@ public interface NameOperations {
 
   NodeInfo lookup(long parent, String name) throws IOException;
 
+  /** The current request fails with ESTALE, so the kernel will look its path up again. */
+  default void expectRetry() {}
+
   /** The kernel drops references; it got one with each name. Must not block. */
   default void forget(long node, long count) {}
 

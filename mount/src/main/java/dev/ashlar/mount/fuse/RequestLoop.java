@@ -140,6 +140,9 @@ final class RequestLoop {
       dispatcher.dispatch(request, out);
       return 0;
     } catch (Errno e) {
+      if (e.number() == Errno.ESTALE) {
+        fs.names().expectRetry();
+      }
       return e.number();
     } catch (IOException e) {
       int error = fs.errors().applyAsInt(e);

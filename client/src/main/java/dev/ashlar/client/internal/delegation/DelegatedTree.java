@@ -11,10 +11,8 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The delegated directories in memory. It predicts the effect of the plain cases of each command
  * exactly as the masters will apply them, and leaves all other cases to the masters. The caller
- * serializes all calls but {@link #find}.
+ * serializes all calls but {@link #find} and {@link #root}.
  */
 @NullMarked
 final class DelegatedTree {
@@ -50,7 +48,7 @@ final class DelegatedTree {
   private final Map<Long, Node> nodes = new ConcurrentHashMap<>();
 
   /** The names of the delegated directories whose parents are not delegated. */
-  private final Set<Name> roots = new HashSet<>();
+  private final Map<Name, Node> roots = new ConcurrentHashMap<>();
 
   @Nullable Node find(long inode) {
     return nodes.get(inode);
@@ -61,12 +59,16 @@ final class DelegatedTree {
     return node != null && node.attr.isDirectory() ? node : null;
   }
 
+  @Nullable Node root(long parent, String name) {
+    return roots.get(new Name(parent, name));
+  }
+
   void addRoot(Command.Mkdir command, PosixReply.Delegated reply) {
     Node root = new Node(reply.directory());
     root.parent = command.parent();
     root.policy = reply.policy();
     nodes.put(root.inode(), root);
-    roots.add(new Name(command.parent(), command.name()));
+    roots.put(new Name(command.parent(), command.name()), root);
   }
 
   Collection<Node> nodes() {
@@ -101,7 +103,7 @@ final class DelegatedTree {
   }
 
   private boolean includes(long parent, String name) {
-    return directory(parent) != null || roots.contains(new Name(parent, name));
+    return directory(parent) != null || root(parent, name) != null;
   }
 
   /** Returns null if the masters must decide, and throws the common errors itself. */

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One range of delegated inode numbers, with its cached tree, open files and queue. Guarded by the
- * lock of {@link WriteBack}, except for the queue and for {@link #covers} and {@link #cached}.
+ * lock of {@link WriteBack}, except for the queue, {@link #covers}, {@link #cached} and {@link
+ * DelegatedTree#root}.
  */
 @NullMarked
 final class Delegation {

@@ -193,6 +193,11 @@ public final class WriteBack {
   }
 
   public @Nullable Attr lookup(long parent, String name) throws AshlarException {
+    Delegation current = delegation;
+    Node root = current == null ? null : current.tree.root(parent, name);
+    if (root != null) {
+      return getattr(root.inode());
+    }
     return query(
         parent,
         (d, directory) -> {

@@ -30,7 +30,7 @@ public final class NodeQueries {
   private static final int MAX_DETAILS = 65_536;
 
   /** How long the absence of extended attributes is believed. */
-  private static final long MAX_AGE_NS = 500_000_000;
+  private static final long MAX_AGE_NS = 400_000_000;
 
   private record Known(NodeReply.Details details, long askedNs) {}
 
