@@ -103,7 +103,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     void run(AshlarFileSystem fs, long inode) throws IOException;
   }
 
-  private final boolean shared;
+  private final boolean forFileContext;
   private @Nullable Client client;
   private volatile Path workingDirectory = new Path("/");
 
@@ -112,8 +112,8 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     this(false);
   }
 
-  private HadoopFileSystem(boolean shared) {
-    this.shared = shared;
+  private HadoopFileSystem(boolean forFileContext) {
+    this.forFileContext = forFileContext;
   }
 
   /** Programs create many a FileContext and cannot close one, so these share their clients. */
@@ -142,7 +142,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
             ClientConfig.of(conf.get(MASTERS_PREFIX + name.getHost(), address))
                 .withOwner(owner.uid(), owner.gid()),
             conf.getTrimmed(CREDENTIALS, ""));
-    client = shared ? settings.share() : settings.connect();
+    client = forFileContext ? settings.share() : settings.connect();
     workingDirectory = getHomeDirectory();
   }
 
@@ -197,7 +197,8 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   }
 
   @Override
-  public long getDefaultBlockSize(Path path) {
+  @SuppressWarnings("deprecation") // the form with a path and the server defaults call this one
+  public long getDefaultBlockSize() {
     return Names.BLOCK_BYTES;
   }
 
@@ -265,7 +266,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   private FSDataOutputStream create(
       Path path, @Nullable FsPermission permission, boolean overwrite, boolean withParents)
       throws IOException {
-    int mode = masked(permission == null ? FsPermission.getFileDefault() : permission);
+    int mode = mode(permission == null ? FsPermission.getFileDefault() : permission);
     return write(
         path,
         (c, p) -> {
@@ -280,6 +281,11 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
                   : c.names.parent(p);
           return new FSDataOutputStream(c.content.create(p, parent, mode, overwrite), statistics);
         });
+  }
+
+  /** A FileContext has already applied its own umask. */
+  private int mode(FsPermission permission) {
+    return forFileContext ? permission.toShort() : masked(permission);
   }
 
   private int masked(FsPermission permission) {
@@ -331,7 +337,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public boolean mkdirs(Path path, @Nullable FsPermission permission) throws IOException {
-    int mode = masked(permission == null ? FsPermission.getDirDefault() : permission);
+    int mode = mode(permission == null ? FsPermission.getDirDefault() : permission);
     return write(
         path,
         (c, p) -> {

@@ -17,20 +17,25 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.URI;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.ClusterStorageCapacityExceededException;
 import org.apache.hadoop.fs.ContentSummary;
+import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.FileContext;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.LeaseRecoverable;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
+import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -71,6 +76,41 @@ class HadoopFileSystemTest {
     try (InputStream in = fs.open(path)) {
       return new String(in.readAllBytes(), UTF_8);
     }
+  }
+
+  @Test
+  void fileContextHasExtendedAttributes() throws IOException {
+    FileContext context = FileContext.getFileContext(Contract.ROOT, new Configuration());
+    byte[] value = {1, 2};
+    context.setXAttr(dir, "user.a", value);
+    context.setXAttr(dir, "user.b", value);
+    context.removeXAttr(dir, "user.b");
+    assertEquals(List.of("user.a"), context.listXAttrs(dir));
+    assertEquals(Set.of("user.a"), context.getXAttrs(dir).keySet());
+    assertArrayEquals(value, context.getXAttr(dir, "user.a"));
+    assertArrayEquals(value, context.getXAttrs(dir, List.of("user.a")).get("user.a"));
+  }
+
+  @Test
+  void umaskIsAppliedOnce() throws IOException {
+    FileContext context = FileContext.getFileContext(Contract.ROOT, new Configuration());
+    context.setUMask(new FsPermission("002"));
+    context.mkdir(new Path(dir, "a"), FsPermission.getDirDefault(), false);
+    context.create(new Path(dir, "b"), EnumSet.of(CreateFlag.CREATE)).close();
+    fs.mkdirs(new Path(dir, "c"), FsPermission.getDirDefault());
+    write("d", "");
+    assertEquals(
+        List.of("rwxrwxr-x", "rw-rw-r--", "rwxr-xr-x", "rw-r--r--"),
+        Stream.of(fs.listStatus(dir)).map(status -> status.getPermission().toString()).toList());
+  }
+
+  @Test
+  @SuppressWarnings("deprecation") // programs still call the form without a path
+  void defaultBlockSizeIsThatOfFiles() throws IOException {
+    long size = fs.getFileStatus(write("file", "text")).getBlockSize();
+    assertEquals(size, fs.getDefaultBlockSize());
+    assertEquals(size, fs.getDefaultBlockSize(dir));
+    assertEquals(size, fs.getServerDefaults(dir).getBlockSize());
   }
 
   @Test
