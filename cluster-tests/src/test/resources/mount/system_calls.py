@@ -120,6 +120,18 @@ class TwoMounts(Case):
             (self.a / "new").rename(self.here)
             self.assertEqual(text + "!", self.there.read_text())
 
+    def test_overwrite_of_the_same_size_replaces_cached_pages(self):
+        for text in "one", "two", "six", "ten":
+            with open(os.open(self.there, os.O_WRONLY | os.O_CREAT), "w") as file:
+                file.write(text)
+            self.assertEqual(text, self.here.read_text())
+
+    def test_synchronous_append_is_published_when_it_returns(self):
+        fd = self.open(self.here, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_DSYNC)
+        for size in range(1, 6):
+            os.write(fd, b"x")
+            self.assertEqual(b"x" * size, self.there.read_bytes())
+
     def test_unsynced_write_reaches_a_mapping(self):
         self.here.write_text("old")
         with mmap.mmap(self.open(self.there), 3) as mapped:

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -58,7 +59,7 @@ class MountSystemCallsTest {
     rig.sh("mkdir -p all/%1$s %1$s/a; ln -s ../all/%1$s %1$s/b".formatted(name));
     mount(name + "/a", "--path=/" + name, "--allow-other", option);
     try {
-      rig.sh("cd " + name + "; /usr/bin/python3 ../system_calls.py " + cases);
+      rig.sh("cd " + name + "; /usr/bin/python3 ../system_calls.py --failfast " + cases);
     } finally {
       rig.attempt("umount -cfl $PWD/" + name + "/a");
     }
@@ -72,7 +73,12 @@ class MountSystemCallsTest {
   @Test
   @Tag("extended")
   void writeBack() {
-    runCases("--writeback", "");
+    cluster.run("quota", "rm", "/").mustSucceed(); // nothing is delegated below a quota
+    try {
+      runCases("--writeback", "");
+    } finally {
+      cluster.up(List.of("--busy"));
+    }
   }
 
   @Test
