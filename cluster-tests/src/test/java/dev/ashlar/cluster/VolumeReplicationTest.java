@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Differences and streams of randomly written volumes, through the library. */
+/** Differences and streams of randomly written volumes. */
 @Tag("extended")
 class VolumeReplicationTest {
   private static final int BLOCK = 4096;
@@ -222,6 +222,44 @@ class VolumeReplicationTest {
     interrupted.round(false, true);
     assertTrue(sent.get() < 30 << 20, sent + " bytes");
     assertArrayEquals(content(name.toString()), content(copyName.toString()));
+  }
+
+  @Test
+  void interruptedTransferOfAnotherSnapshotIsNotResumed() throws IOException {
+    try (Replica.Receiver abandoned =
+        copy.receive(source.header(null, source.snapshot("a", true)), false)) {
+      assertEquals(0, abandoned.delivered());
+    }
+    volumes.resize(name, SIZE / 2, true);
+    receive(stream(null, source.snapshot("b", true)), false);
+    assertArrayEquals(content(name + "@b"), content(copyName.toString()));
+  }
+
+  /** Runs {@code volume send ARGUMENTS | volume receive COPY OPTIONS}. */
+  private Shell.Result pipe(String arguments, String options) {
+    String volume = String.join("' '", Shell.command("volume", "--cluster", cluster.address()));
+    String script =
+        "'%1$s' send %2$s | '%1$s' receive %3$s %4$s"
+            .formatted(volume, arguments, copyName, options);
+    return Shell.run(VolumeRig.LIMIT, List.of("bash", "-o", "pipefail", "-c", script));
+  }
+
+  @Test
+  void commandsSendChangesAndReplaceAChangedCopyOnlyByForce() throws IOException {
+    source.snapshot("a", true);
+    pipe(name + "@a", "").mustSucceed();
+    try (AttachedVolume device = volumes.attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      device.trim(0, SIZE / 2);
+    }
+    write(name, 5);
+    source.snapshot("b", true);
+    write(copyName, 5);
+    byte[] changed = content(copyName.toString());
+    Shell.Result refused = pipe(name + "@b --since a", "");
+    assertTrue(refused.exit() != 0 && refused.err().contains("--force"), refused.toString());
+    assertArrayEquals(changed, content(copyName.toString()));
+    pipe(name + "@b --since a", "--force").mustSucceed();
+    assertArrayEquals(content(name + "@b"), content(copyName.toString()));
   }
 
   @Test

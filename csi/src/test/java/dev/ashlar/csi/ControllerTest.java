@@ -25,7 +25,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.torture.Await;
+import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -167,6 +169,19 @@ class ControllerTest {
       storage.deleteSnapshot(id.at(name));
     }
     new Cluster(fs).collectAll();
+  }
+
+  @Test
+  void volumeInUseOutsideOfKubernetesIsNotDeleted() throws IOException {
+    String id = csi.create("v", RAW, MIB, "");
+    VolumeName name = Id.parse(id).orElseThrow().volumeName();
+    try (AttachedVolume _ =
+        new BlockStorage(fs).volumes().attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    }
+    new Cluster(fs).collectAll();
+    assertEquals(2 * MIB, csi.expand(id, 2 * MIB));
+    csi.delete(id);
   }
 
   @Test

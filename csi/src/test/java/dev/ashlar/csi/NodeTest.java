@@ -252,8 +252,9 @@ class NodeTest {
 
   @Test
   void onlyAnUnfinishedFormatIsFormattedOver() throws IOException {
-    Pod raw = new Pod(a, a.create("used", RAW, BYTES, ""), RAW).start();
-    raw.write("one");
+    Pod raw = new Pod(a, a.create("used", RAW, BYTES, ""), RAW);
+    new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4"); // obsolete once it is used raw
+    raw.start().write("one");
     raw.stop();
     Pod pod = new Pod(a, raw.id, Driver.capability("ext4"));
     fails(Status.Code.FAILED_PRECONDITION, pod::stage);
