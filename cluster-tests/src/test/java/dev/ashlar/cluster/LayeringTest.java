@@ -8,8 +8,10 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
 import dev.ashlar.protocol.FileNames;
+import java.util.stream.Stream;
 
 /**
  * Dependencies between modules and packages point one way (docs/CONTRIBUTING.md). Think twice
@@ -27,6 +29,8 @@ class LayeringTest {
   private static final String LAUNCHER = "dev.ashlar.launcher..";
   private static final String SIMULATION = "dev.ashlar.simulation..";
   private static final String TORTURE = "dev.ashlar.torture..";
+  private static final String CSI = "dev.ashlar.csi..";
+  private static final String HADOOP = "dev.ashlar.hadoop..";
 
   @ArchTest
   static final ArchRule ERASURE_USES_NO_OTHER_MODULE =
@@ -143,25 +147,41 @@ class LayeringTest {
 
   @ArchTest
   static final ArchRule ONLY_THE_MONITOR_USES_PROMETHEUS =
-      ArchRuleDefinition.noClasses()
-          .that()
-          .resideOutsideOfPackage("dev.ashlar.monitor..")
-          .should()
-          .dependOnClassesThat()
-          .resideInAPackage("io.prometheus..");
+      onlyUser("dev.ashlar.monitor..", "io.prometheus..");
 
   @ArchTest
   static final ArchRule S3_USES_ONLY_THE_PUBLIC_CLIENT =
       never("dev.ashlar.s3..", MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
 
   @ArchTest
+  static final ArchRule CSI_USES_NO_SERVER_AND_ONLY_THE_PUBLIC_CLIENT =
+      never(CSI, MASTER, CHUNK_SERVER, SIMULATION, TORTURE, "dev.ashlar.client.internal..");
+
+  /** Its jar has neither the command line nor the java.nio provider. */
+  @ArchTest
+  static final ArchRule HADOOP_USES_ONLY_THE_PUBLIC_CLIENT =
+      never(
+          HADOOP,
+          MASTER,
+          CHUNK_SERVER,
+          CLI,
+          LAUNCHER,
+          SIMULATION,
+          TORTURE,
+          "dev.ashlar.[volume|mount|s3|monitor|pki|lmdb]..",
+          "dev.ashlar.client.[internal|nio]..");
+
+  @ArchTest
+  static final ArchRule ONLY_CSI_USES_CSI_AND_GRPC =
+      onlyUser(CSI, CSI, "io.grpc..", "com.google.protobuf..");
+
+  @ArchTest
+  static final ArchRule ONLY_THE_CONNECTOR_USES_HADOOP =
+      onlyUser(HADOOP, HADOOP, "org.apache.hadoop..");
+
+  @ArchTest
   static final ArchRule ONLY_THE_CA_USES_BOUNCY_CASTLE =
-      ArchRuleDefinition.noClasses()
-          .that()
-          .resideOutsideOfPackage("dev.ashlar.pki..")
-          .should()
-          .dependOnClassesThat()
-          .resideInAPackage("org.bouncycastle..");
+      onlyUser("dev.ashlar.pki..", "org.bouncycastle..");
 
   @ArchTest static final ArchRule NO_CYCLES = acyclic("dev.ashlar.(*)..");
 
@@ -254,13 +274,47 @@ class LayeringTest {
     return slices().matching(pattern).should().beFreeOfCycles();
   }
 
-  private static ArchRule never(String from, String... to) {
+  private static ArchRule onlyUser(String user, String... used) {
     return ArchRuleDefinition.noClasses()
         .that()
-        .resideInAPackage(from)
+        .resideOutsideOfPackage(user)
         .should()
         .dependOnClassesThat()
-        .resideInAnyPackage(to)
-        .allowEmptyShould(true);
+        .resideInAnyPackage(used);
+  }
+
+  private static ArchRule never(String from, String... to) {
+    CompositeArchRule rule =
+        CompositeArchRule.of(
+            ArchRuleDefinition.noClasses()
+                .that()
+                .resideInAPackage(from)
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(to));
+    for (String pattern : Stream.concat(Stream.of(from), Stream.of(to)).toList()) {
+      if (pattern.startsWith("dev.ashlar.")) {
+        rule = rule.and(exists(pattern));
+      }
+    }
+    return rule;
+  }
+
+  /**
+   * Fails unless each alternative of a pattern has classes, as ArchUnit refuses an empty rule. So a
+   * renamed package cannot switch a rule off.
+   */
+  private static ArchRule exists(String pattern) {
+    String[] parts = pattern.split("[\\[\\]]", -1);
+    return parts.length == 1
+        ? ArchRuleDefinition.classes()
+            .that()
+            .resideInAPackage(pattern)
+            .should()
+            .resideInAPackage(pattern)
+        : CompositeArchRule.of(
+            Stream.of(parts[1].split("\\|", -1))
+                .map(alternative -> exists(parts[0] + alternative + parts[2]))
+                .toList());
   }
 }
