@@ -19,7 +19,13 @@ record S3Driver(S3Client s3) implements TreeDriver {
   @Override
   public Set<Kind> kinds() {
     return EnumSet.of(
-        Kind.READ, Kind.MKDIR, Kind.PUT, Kind.PUT_BELOW, Kind.CLONE, Kind.DELETE_OBJECT);
+        Kind.READ,
+        Kind.MKDIR,
+        Kind.PUT,
+        Kind.PUT_BELOW,
+        Kind.CLONE,
+        Kind.DELETE_OBJECT,
+        Kind.PRUNE);
   }
 
   @Override
@@ -37,7 +43,7 @@ record S3Driver(S3Client s3) implements TreeDriver {
                     .sourceKey(key)
                     .destinationBucket(BUCKET)
                     .destinationKey(op.target().substring(1)));
-        case DELETE_OBJECT -> s3.deleteObject(b -> b.bucket(BUCKET).key(key));
+        case DELETE_OBJECT, PRUNE -> s3.deleteObject(b -> b.bucket(BUCKET).key(key));
         default -> throw new AssertionError(op);
       }
     } catch (S3Exception e) {

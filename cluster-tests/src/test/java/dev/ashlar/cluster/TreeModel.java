@@ -216,7 +216,10 @@ final class TreeModel {
               : skip();
       case DELETE -> movable ? delete(uid, path) : skip();
       case DELETE_TREE -> movable ? deleteTree(uid, path) : skip();
-      case DELETE_OBJECT -> movable && file ? done(() -> prune(path)) : skip();
+      case DELETE_OBJECT, PRUNE ->
+          movable && file && isLastObject(path) == (op.kind() == Kind.PRUNE)
+              ? done(() -> prune(path))
+              : skip();
       case SNAPSHOT ->
           !directory || hasAllSnapshots()
               ? skip()
@@ -365,10 +368,15 @@ final class TreeModel {
         : skip();
   }
 
-  private void prune(String path) {
+  private boolean isLastObject(String path) {
     Node above = find(parent(path));
-    above.children.remove(name(path));
-    if (above.implicit && above.children.isEmpty() && above.snapshots.isEmpty()) {
+    return above.implicit && above.children.size() == 1 && above.snapshots.isEmpty();
+  }
+
+  private void prune(String path) {
+    boolean last = isLastObject(path);
+    find(parent(path)).children.remove(name(path));
+    if (last) {
       prune(parent(path));
     }
   }

@@ -28,8 +28,9 @@ record TreeOperation(Kind kind, String path, String target, int number, int file
     CLONE,
     DELETE,
     DELETE_TREE,
-    /** Also removes the directories that a PUT created, once they are empty. */
     DELETE_OBJECT,
+    /** Deletes the last object of a directory that a PUT created, and so the directory too. */
+    PRUNE,
     SNAPSHOT,
     DELETE_SNAPSHOT,
     RESTORE,
