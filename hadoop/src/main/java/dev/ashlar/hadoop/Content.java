@@ -8,11 +8,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.hadoop.HadoopIllegalArgumentException;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
@@ -25,6 +27,9 @@ import org.jspecify.annotations.NullMarked;
 final class Content implements Closeable {
   /** Others may be creating the same file. */
   private static final int MAX_ATTEMPTS = 20;
+
+  private static final Duration LEASE_WAIT = Duration.ofSeconds(2);
+  private static final Duration LEASE_POLL = Duration.ofMillis(50);
 
   private final AshlarFileSystem fs;
   private final Names names;
@@ -85,10 +90,25 @@ final class Content implements Closeable {
       throw new IOException(path + " is already open for writing: close that stream first");
     }
     try {
-      return fs.open(inode, OpenMode.WRITE);
+      return awaitLease(inode);
     } catch (AshlarException e) {
       writing.remove(inode);
       throw e;
+    }
+  }
+
+  /** A mount releases its lease only after close(2) has returned. */
+  private FileHandle awaitLease(long inode) throws AshlarException {
+    long deadline = System.nanoTime() + LEASE_WAIT.toNanos();
+    while (true) {
+      try {
+        return fs.open(inode, OpenMode.WRITE);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.LEASE_LOST || System.nanoTime() - deadline > 0) {
+          throw e;
+        }
+        LockSupport.parkNanos(LEASE_POLL.toNanos());
+      }
     }
   }
 

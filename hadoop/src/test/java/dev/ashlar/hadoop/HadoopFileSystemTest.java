@@ -9,6 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.testing.ProcessCluster;
@@ -16,6 +19,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.URI;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -76,6 +80,27 @@ class HadoopFileSystemTest {
     try (InputStream in = fs.open(path)) {
       return new String(in.readAllBytes(), UTF_8);
     }
+  }
+
+  @Test
+  void appendsToAFileThatAMountHasJustClosed() throws IOException {
+    Path path = new Path(dir, "file");
+    fs.create(path).close();
+    try (AshlarFileSystem client =
+            AshlarFileSystem.connect(ClientConfig.of(Contract.CLUSTER.address()));
+        PosixFileSystem mount = new PosixFileSystem(client)) {
+      long inode = client.resolve(Names.text(path)).attr().inode();
+      for (int i = 0; i < 5; i++) {
+        OpenFile file = mount.open(inode, OpenMode.WRITE);
+        file.write(2 * i, ByteBuffer.allocate(1));
+        file.flush();
+        file.closeInBackground();
+        try (FSDataOutputStream out = fs.append(path)) {
+          out.write(1);
+        }
+      }
+    }
+    assertEquals(10, fs.getFileStatus(path).getLen());
   }
 
   @Test
