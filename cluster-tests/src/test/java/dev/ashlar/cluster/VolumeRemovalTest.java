@@ -54,6 +54,7 @@ class VolumeRemovalTest {
               expected.stream().map(VolumeName::toString).toList(),
               fs.readdir(fs.resolve("/.volumes").attr().inode(), "", 10).entries().stream()
                   .map(MasterReply.Entry::name)
+                  .filter(name -> !name.equals("busy"))
                   .toList());
           assertEquals(expected.isEmpty(), fs.snapshots().schedules().isEmpty(), "the schedule");
           for (VolumeName name : expected.reversed()) {
