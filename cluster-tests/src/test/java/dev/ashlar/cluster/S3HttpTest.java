@@ -32,9 +32,11 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
@@ -42,9 +44,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.SdkBytes;
@@ -58,6 +62,10 @@ import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CORSRule;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.DeleteObjectsResponse;
+import software.amazon.awssdk.services.s3.model.DeletedObject;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
@@ -433,5 +441,173 @@ class S3HttpTest {
           "the parts are gone", () -> fs.resolve("/buckets/.s3-uploads").attr().size() == 0);
     }
     assertEquals(List.of(), s3.listMultipartUploads(b -> b.bucket(bucket)).uploads());
+  }
+
+  private String put(String name, String text) {
+    return s3.putObject(b -> b.bucket(bucket).key(name), RequestBody.fromString(text)).eTag();
+  }
+
+  private static void fails(String code, Executable call) {
+    assertEquals(code, assertThrows(S3Exception.class, call).awsErrorDetails().errorCode());
+  }
+
+  @Test
+  void deleteObjectsDecidesEachKeyByItsCondition() {
+    String stale = put("changed", "old");
+    put("changed", "new");
+    String current = put("same", "text");
+    put("a/b/plain", "text");
+    put("unnamed", "text");
+    DeleteObjectsResponse result =
+        s3.deleteObjects(b ->
+            b.bucket(bucket)
+                .delete(d ->
+                    d.objects(
+                        ObjectIdentifier.builder().key("changed").eTag(stale).build(),
+                        ObjectIdentifier.builder().key("same").eTag(current).build(),
+                        ObjectIdentifier.builder().key("a/b/plain").build(),
+                        ObjectIdentifier.builder().key("missing").build())));
+    assertEquals(List.of("changed", "unnamed"), keys());
+    assertEquals(
+        List.of("same", "a/b/plain", "missing"),
+        result.deleted().stream().map(DeletedObject::key).toList());
+    assertEquals(
+        List.of("changed PreconditionFailed"),
+        result.errors().stream().map(e -> e.key() + " " + e.code()).toList());
+  }
+
+  @Test
+  void abortEndsOnlyItsOwnUpload() {
+    Map<String, CompletedPart> uploads = new LinkedHashMap<>();
+    for (String text : List.of("aborted", "completed")) {
+      String id = s3.createMultipartUpload(b -> b.bucket(bucket).key("k")).uploadId();
+      String etag =
+          s3.uploadPart(
+                  b -> b.bucket(bucket).key("k").uploadId(id).partNumber(1),
+                  RequestBody.fromString(text))
+              .eTag();
+      uploads.put(id, CompletedPart.builder().partNumber(1).eTag(etag).build());
+    }
+    Consumer<String> complete =
+        id ->
+            s3.completeMultipartUpload(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .uploadId(id)
+                    .multipartUpload(m -> m.parts(uploads.get(id))));
+    List<String> ids = List.copyOf(uploads.keySet());
+    s3.abortMultipartUpload(b -> b.bucket(bucket).key("k").uploadId(ids.getFirst()));
+    fails("NoSuchUpload", () -> complete.accept(ids.getFirst()));
+    complete.accept(ids.getLast());
+    assertEquals("completed", new String(get("k"), UTF_8));
+  }
+
+  @Test
+  void ifNoneMatchLosesToAPutThatFinishesDuringItsUpload() throws IOException {
+    Socket slow =
+        begin(
+            gateway,
+            "PUT",
+            presign("PUT", "lock"),
+            DATA.length,
+            "If-None-Match: *",
+            "Expect: 100-continue");
+    expect("HTTP/1.1 100", new String(slow.getInputStream().readNBytes(12), ISO_8859_1));
+    put("lock", "winner");
+    slow.getOutputStream().write(DATA);
+    expect("PreconditionFailed", response(slow));
+    assertEquals("winner", new String(get("lock"), UTF_8));
+  }
+
+  @Test
+  void rangesAndConditionsSelectTheRightBytes() throws IOException {
+    String stale = put("k", "an older version");
+    String etag = put("k", "0123456789");
+    String url = presign("GET", "k");
+    Map<String, String> ranges =
+        Map.of("2-4", "234", "7-", "789", "-2", "89", "8-99", "89", "-99", "0123456789");
+    for (Map.Entry<String, String> range : ranges.entrySet()) {
+      String response =
+          send("GET", url, new byte[0], "Range: bytes=" + range.getKey(), "If-Range: " + etag);
+      expect("HTTP/1.1 206", response);
+      assertTrue(response.endsWith("\r\n\r\n" + range.getValue()), response);
+    }
+    expect("InvalidRange", send("GET", url, new byte[0], "Range: bytes=10-"));
+    expect(
+        "\r\n\r\n0123456789",
+        send("GET", url, new byte[0], "Range: bytes=5-", "If-Range: " + stale));
+    expect("HTTP/1.1 304", send("GET", url, new byte[0], "If-None-Match: " + etag));
+    expect("HTTP/1.1 200", send("GET", url, new byte[0], "If-None-Match: " + stale));
+    expect(
+        "HTTP/1.1 200",
+        send("GET", url, new byte[0], "If-Modified-Since: Sat, 01 Jan 2000 00:00:00 GMT"));
+    expect(
+        "HTTP/1.1 304",
+        send("GET", url, new byte[0], "If-Modified-Since: Fri, 01 Jan 2100 00:00:00 GMT"));
+    expect("PreconditionFailed", send("GET", url, new byte[0], "If-Match: " + stale));
+  }
+
+  /** The values are the checksums of "123456789". */
+  @ParameterizedTest
+  @CsvSource({
+    "crc32c, 4waSgw==",
+    "crc64nvme, rosUhgp5mIg=",
+    "sha1, 98O8HYCOBHMq32eZZczDTKeuNEE=",
+    "sha256, FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="
+  })
+  void checksumInAHeaderIsVerified(String algorithm, String value) {
+    Consumer<String> put =
+        text ->
+            s3.putObject(
+                b ->
+                    b.bucket(bucket)
+                        .key("k")
+                        .overrideConfiguration(
+                            o -> o.putHeader("x-amz-checksum-" + algorithm, value)),
+                RequestBody.fromString(text));
+    put.accept("123456789");
+    fails("BadDigest", () -> put.accept("123456780"));
+    assertEquals("123456789", new String(get("k"), UTF_8));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {-20, 20})
+  void signatureFromAnotherTimeIsRefused(int minutes) {
+    clockOffset = Duration.ofMinutes(minutes);
+    try (S3Client once =
+        S3GatewayTest.builder("http://127.0.0.1:" + gateway.port(), key)
+            .overrideConfiguration(o -> o.retryStrategy(retries -> retries.maxAttempts(1)))
+            .build()) {
+      fails("RequestTimeTooSkewed", once::listBuckets);
+    }
+  }
+
+  @Test
+  void keyCannotCopyFromABucketThatItDoesNotCover() throws IOException {
+    put("secret", "text");
+    String own = bucket + "-own";
+    s3.createBucket(b -> b.bucket(own));
+    AccessKeys.Created limited = fs.accessKeys().create(own, List.of(own), false);
+    try (S3Client tenant = S3GatewayTest.connect("127.0.0.1:" + gateway.port(), limited)) {
+      fails(
+          "AccessDenied",
+          () ->
+              tenant.copyObject(b ->
+                  b.sourceBucket(bucket)
+                      .sourceKey("secret")
+                      .destinationBucket(own)
+                      .destinationKey("k")));
+      String id = tenant.createMultipartUpload(b -> b.bucket(own).key("k")).uploadId();
+      fails(
+          "AccessDenied",
+          () ->
+              tenant.uploadPartCopy(b ->
+                  b.sourceBucket(bucket)
+                      .sourceKey("secret")
+                      .destinationBucket(own)
+                      .destinationKey("k")
+                      .uploadId(id)
+                      .partNumber(1)));
+    }
   }
 }
