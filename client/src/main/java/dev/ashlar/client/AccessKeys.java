@@ -8,7 +8,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import java.security.SecureRandom;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -48,9 +47,11 @@ public final class AccessKeys {
     return new Created(key, secret);
   }
 
-  private static String random(String characters, int length) {
+  private String random(String characters, int length) {
     StringBuilder text = new StringBuilder();
-    new SecureRandom()
+    services
+        .world()
+        .secure()
         .ints(length, 0, characters.length())
         .forEach(i -> text.append(characters.charAt(i)));
     return text.toString();

@@ -59,6 +59,7 @@ final class Cluster {
   private final List<ServerMachine> servers = new ArrayList<>();
   private final List<Workload> loads = new ArrayList<>();
   private final Map<String, Machine> byName = new LinkedHashMap<>();
+  private final List<ObjectWorkload> objectLoads = new ArrayList<>();
   private final SnapshotWorkload snapshots;
   private final BackupWorkload backups = new BackupWorkload();
   private final ClientConfig clientConfig;
@@ -134,6 +135,15 @@ final class Cluster {
                 "c" + i + "a", model, plan.policies(), new Random(random.nextLong()), counts);
         loads.add(load);
         works.add((fs, world) -> load.administer(snapshots, backups, fs, world));
+      }
+      if (plan.servesObjects()) {
+        Random chance = new Random(plan.seed() * 31 + i);
+        ObjectWorkload objects =
+            new ObjectWorkload("c" + i, chance, plan.takesSnapshots() ? snapshots : null);
+        Workload load = new Workload("c" + i + "o", model, plan.policies(), chance, counts);
+        objectLoads.add(objects);
+        loads.add(load);
+        works.add((fs, world) -> load.serveObjects(objects, fs, world));
       }
       // Half of the clients pack even a single small file.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);
@@ -240,6 +250,10 @@ final class Cluster {
 
   List<Workload> loads() {
     return loads;
+  }
+
+  List<ObjectWorkload> objectLoads() {
+    return objectLoads;
   }
 
   SnapshotWorkload snapshots() {

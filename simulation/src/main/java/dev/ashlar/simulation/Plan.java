@@ -91,6 +91,11 @@ record Plan(
     return seed % 7 < 5;
   }
 
+  /** Whether clients also do the work of an S3 gateway. */
+  boolean servesObjects() {
+    return seed % 5 != 0;
+  }
+
   /** The length of the part of a round in which faults start. */
   static long windowNs() {
     return WINDOW_NS;

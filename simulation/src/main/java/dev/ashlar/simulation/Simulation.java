@@ -186,6 +186,9 @@ final class Simulation {
       throw new Violation("Not everything can be read though all is well: " + bad);
     }
     require("read the snapshots", cluster.snapshots()::verifyAll);
+    cluster
+        .objectLoads()
+        .forEach(load -> require("read the objects", (fs, _) -> load.verifyAll(fs)));
     require("remove the quotas", (fs, _) -> QuotaWorkload.removeAll(fs));
     if (plan.takesSnapshots()) {
       require("pin a backup", cluster.backups()::backUp);

@@ -110,6 +110,11 @@ final class Workload {
         world);
   }
 
+  /** Like {@link #run}, for a thread that does the work of an S3 gateway. */
+  void serveObjects(ObjectWorkload objects, AshlarFileSystem fs, SimWorld world) {
+    repeat("serve objects", () -> objects.step(fs, world), world);
+  }
+
   private void repeat(String operation, Change step, SimWorld world) {
     while (true) {
       busy = false;
