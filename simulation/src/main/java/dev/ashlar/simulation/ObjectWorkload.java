@@ -250,12 +250,11 @@ final class ObjectWorkload {
     try {
       change.make();
     } catch (AshlarException e) {
-      // NOT_FOUND can also mean a staged file whose lease has ended.
-      if (permitted && REFUSALS.contains(e.code()) && e.code() != ErrorCode.NOT_FOUND) {
+      if (permitted && REFUSALS.contains(e.code())) {
         throw new Violation(
             "A change of " + bucket.name + "/" + key + " is refused: " + e.getMessage(), e);
       }
-      if (!DirectoryQuotas.isExceeded(e) && (permitted || !REFUSALS.contains(e.code()))) {
+      if (!DirectoryQuotas.isExceeded(e) && !REFUSALS.contains(e.code())) {
         throw e;
       }
       bucket.changing = null;
