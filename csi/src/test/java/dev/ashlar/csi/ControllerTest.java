@@ -25,7 +25,8 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeConnection;
+import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import io.grpc.Status;
@@ -175,9 +176,12 @@ class ControllerTest {
   void volumeInUseOutsideOfKubernetesIsNotDeleted() throws IOException {
     String id = csi.create("v", RAW, MIB, "");
     VolumeName name = Id.parse(id).orElseThrow().volumeName();
-    try (AttachedVolume _ =
-        new BlockStorage(fs).volumes().attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+    VolumeHost gateway =
+        new VolumeHost(new BlockStorage(fs).volumes(), Volumes.DEFAULT_MEMORY_BYTES, true);
+    try (VolumeConnection _ = gateway.connect(name, false, "a guest")) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    } finally {
+      gateway.stopBackgroundWork();
     }
     new Cluster(fs).collectAll();
     assertEquals(2 * MIB, csi.expand(id, 2 * MIB));
