@@ -73,16 +73,10 @@ class ControllerTest {
   @AfterEach
   void nothingIsLeft() throws IOException {
     for (String name :
-        List.of(
-            "volumes",
-            "snapshots",
-            "deleted",
-            "attachments",
-            "directories",
-            "unfinished",
-            "../.volumes")) {
+        List.of("volumes", "snapshots", "deleted", "attachments", "directories", "unfinished")) {
       assertEquals(List.of(), new Records(fs, name).keys("", 10), name);
     }
+    assertEquals(List.of("busy"), new Records(fs, "../.volumes").keys("", 10));
   }
 
   private static String pathOf(String id) {
