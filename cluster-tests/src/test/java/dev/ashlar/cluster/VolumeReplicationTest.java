@@ -155,6 +155,19 @@ class VolumeReplicationTest {
   }
 
   @Test
+  void clonesDifferInABlockThatTheyStoreAtTheSameLogPosition() throws IOException {
+    source.snapshot("a", true);
+    for (int i = 1; i <= 2; i++) {
+      VolumeName clone = VolumeName.parse(name + "-" + i);
+      volumes.cloneSnapshot(VolumeName.parse(name + "@a"), clone);
+      try (AttachedVolume device = volumes.attach(clone, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, BLOCK)));
+      }
+    }
+    assertTrue(changedBlocks(name + "-1", name + "-2").get(0));
+  }
+
+  @Test
   void aCopyFollowsWritesAndSizes() throws IOException {
     Replica.Point base = null;
     for (long size : new long[] {SIZE, SIZE / 2 + 512, 2L * SIZE, SIZE}) {
