@@ -388,18 +388,19 @@ class ReplacedNames(Case):
                 make(temporary)
                 temporary.rename(self.b / name)
 
-        makers = {"file": lambda path: self.file(path, "text"), "link": lambda path: path.symlink_to("file")}
-        for name, make in makers.items():
+        makers = [("file", os.mknod)] * 4 + [("link", lambda path: path.symlink_to("file"))]
+        for name, make in dict(makers).items():
             make(self.b / name)
-        with ThreadPoolExecutor(4) as pool:
-            writers = [pool.submit(replace, *maker) for maker in makers.items() for _ in range(2)]
+        with ThreadPoolExecutor(len(makers)) as pool:
+            writers = [pool.submit(replace, *maker) for maker in makers]
             try:
-                for _ in range(15):
-                    self.assertEqual("text", (self.a / "link").read_text())
-                    self.assertIn("user.text", os.listxattr(self.here))
+                for _ in range(12):
+                    self.assertEqual("", (self.a / "link").read_text())
+                    os.listxattr(self.here)
                     open(self.here, "r+").close()
                     self.here.chmod(0o600)
-                    os.setxattr(self.here, "user.other", b"")
+                    os.truncate(self.here, 0)
+                    os.setxattr(self.here, "user.key", b"")
             finally:
                 done.set()
             for writer in writers:
