@@ -175,7 +175,9 @@ class SharedTreeTest {
         } else if (steps % 20 == 5) {
           admin.quotas().set(Attr.ROOT, 0, 0); // nothing is delegated below a quota
         }
-        step(workload);
+        for (List<Actor> candidates : workload.step()) {
+          call(workload.next(candidates));
+        }
         verify();
         steps++;
       }
@@ -188,22 +190,10 @@ class SharedTreeTest {
     assertTrue(admin.mkdirs("/last", 0755).inode() > DELEGATED_INODES, "no delegation was granted");
   }
 
-  /** A mount only starts a step, because its cache may lag behind the calls of others. */
-  private void step(TreeWorkload workload) throws IOException {
-    List<String> names = actors.stream().map(Actor::name).distinct().toList();
-    String first = workload.pick(names);
-    for (int calls = 1 + random.nextInt(6); calls > 0; calls--) {
-      call(workload.next(actors.stream().filter(actor -> actor.name().equals(first)).toList()));
-    }
-    for (int calls = random.nextInt(3); calls > 0; calls--) {
-      call(workload.next(actors.stream().filter(actor -> !actor.isMount()).toList()));
-    }
-  }
-
   private void call(TreeWorkload.Call call) throws IOException {
     TreeOperation op = call.op();
     Outcome outcome = call.prediction().outcome();
-    history.add("  " + call.actor() + ": " + op + " -> " + outcome);
+    history.add("  " + call.actor() + " " + op + " -> " + outcome);
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
     } else {

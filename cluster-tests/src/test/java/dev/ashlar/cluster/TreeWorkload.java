@@ -29,7 +29,7 @@ final class TreeWorkload {
 
     @Override
     public String toString() {
-      return name + " as " + access;
+      return name + ": " + access;
     }
   }
 
@@ -37,16 +37,18 @@ final class TreeWorkload {
 
   private final Random random;
   private final TreeModel model;
+  private final List<Actor> actors;
   private final Set<String> missing = new TreeSet<>();
   private String recent = TreeModel.HOME;
 
   TreeWorkload(Random random, TreeModel model, List<Actor> actors) {
     this.random = random;
     this.model = model;
+    this.actors = actors;
     for (Actor actor : actors) {
-      actor.driver.kinds().forEach(kind -> missing.add(actor.name + " " + kind));
+      actor.driver.kinds().forEach(kind -> missing.add(actor.name + ": " + kind));
       missing.add(actor + " is refused");
-      missing.add(actor.name + " " + Outcome.FROZEN);
+      missing.add(actor.name + ": " + Outcome.FROZEN);
       if (actor.access != Access.OTHER_BUCKET) {
         missing.add(actor + " succeeds");
       }
@@ -59,11 +61,33 @@ final class TreeWorkload {
     return missing;
   }
 
+  /**
+   * The actors that may make each call of the next step. A mount only starts a step, because its
+   * cache may lag behind the calls of others.
+   */
+  List<List<Actor>> step() {
+    List<String> names = new ArrayList<>(actors.stream().map(Actor::name).distinct().toList());
+    // Half of the steps go to an interface with missing cases.
+    if (random.nextBoolean() && names.stream().anyMatch(this::hasMissing)) {
+      names.removeIf(name -> !hasMissing(name));
+    }
+    String name = pick(names);
+    List<Actor> first = actors.stream().filter(actor -> actor.name.equals(name)).toList();
+    List<Actor> others = actors.stream().filter(actor -> !actor.isMount()).toList();
+    List<List<Actor>> step = new ArrayList<>(Collections.nCopies(1 + random.nextInt(8), first));
+    step.addAll(Collections.nCopies(random.nextInt(5), others));
+    return step;
+  }
+
+  private boolean hasMissing(String name) {
+    return missing.stream().anyMatch(each -> each.startsWith(name + ":"));
+  }
+
   /** Draws a call by one of these actors. The caller must make it. */
-  Call next(List<Actor> actors) {
+  Call next(List<Actor> candidates) {
     List<String> paths = List.copyOf(model.view().keySet());
     while (true) {
-      Actor actor = pick(actors);
+      Actor actor = pick(candidates);
       TreeOperation op = operation(pick(List.copyOf(actor.driver.kinds())), paths);
       Prediction prediction = model.predict(actor.access, op);
       Outcome outcome = prediction.outcome();
@@ -71,7 +95,7 @@ final class TreeWorkload {
       List<String> cases =
           List.of(
               outcome.name(),
-              actor.name + " " + (done ? op.kind() : outcome),
+              actor.name + ": " + (done ? op.kind() : outcome),
               actor + (done ? " succeeds" : " is refused"));
       int odds =
           switch (outcome) {
@@ -88,7 +112,7 @@ final class TreeWorkload {
     }
   }
 
-  <T> T pick(List<T> choices) {
+  private <T> T pick(List<T> choices) {
     return choices.get(random.nextInt(choices.size()));
   }
 
