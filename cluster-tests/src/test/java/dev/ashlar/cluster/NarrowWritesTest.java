@@ -74,9 +74,11 @@ class NarrowWritesTest {
   @Test
   void everyKindOfWriterContinuesAndIsReencodedLater() throws Exception {
     Map<String, byte[]> files = new TreeMap<>();
-    try (InProcessCluster cluster = start();
+    // Empty, because health must describe narrow data alone.
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect();
         ExecutorService threads = Executors.newCachedThreadPool()) {
+      cluster.start();
       cluster.stopServer(3);
       files.put("large", FixtureFiles.bytes(1, 9 * MIB));
       FixtureFiles.put(fs, "large", files.get("large"), "");
