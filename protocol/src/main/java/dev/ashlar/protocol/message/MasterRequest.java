@@ -137,7 +137,7 @@ public sealed interface MasterRequest extends Message {
   record ReportBad(BlockKey block, long disk, String reason) implements MasterRequest {}
 
   /**
-   * Read token for all chunks, for fsck on this cluster. Answered by {@link
+   * A token for all chunks, for fsck. That of a client can only inspect them. Answered by {@link
    * MasterReply.TokenReply}.
    */
   @Tag(114)
