@@ -1,5 +1,7 @@
 package dev.ashlar.master.journal;
 
+import dev.ashlar.master.state.Footprint.JournalWait;
+import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Refusal;
@@ -10,9 +12,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -22,11 +22,8 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import dev.ashlar.protocol.message.PosixCommand;
-import dev.ashlar.protocol.message.TreeCommand;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -185,20 +182,15 @@ public final class JournalGate {
    * Completes when a command that reads a file's content or returns its attributes may be proposed.
    */
   public CompletableFuture<Boolean> before(long client, Command command) {
+    JournalWait wait = Footprints.of(command).journals();
     long inode =
-        switch (command) {
-          case ExtentCommand.CloneRange m when m.sourceVersion() == ExtentCommand.LATEST ->
-              m.source();
-          case ExtentCommand.SetFilePolicy m -> m.inode();
-          case Command.SetAttr m -> m.inode();
-          case Command.SetXattr m when m.name().equals(Attrs.CAPABILITY) -> m.inode();
-          case Command.HardLink m -> m.inode();
-          case PosixCommand.HoldFile m -> m.inode();
-          case PosixCommand.SetLocks m -> m.key().inode();
-          default -> 0;
+        switch (wait) {
+          case JournalWait.File file -> file.inode();
+          case JournalWait.OtherWriter file -> file.inode();
+          case JournalWait.None _, JournalWait.DeletedFiles _, JournalWait.Tree _ -> 0;
         };
     JournalRow journal = inode == 0 ? null : journals.read(t -> Journals.openOf(t, inode));
-    boolean locks = command instanceof PosixCommand.SetLocks;
+    boolean locks = wait instanceof JournalWait.OtherWriter;
     if (journal == null || (locks && journals.read(t -> Journals.writer(t, journal) == client))) {
       return CompletableFuture.completedFuture(true);
     }
@@ -219,27 +211,13 @@ public final class JournalGate {
    * to a snapshot until the journals in its way are folded. The delay is brief, and never fails.
    */
   public CompletableFuture<Message> after(Command command, Message reply) {
-    if (command instanceof TreeCommand.CreateSnapshot m
-        && reply instanceof Failure e
-        && e.code() == ErrorCode.RETRY) {
-      return afterFolds(t -> SnapshotFence.journalsBelow(t, m.directory()), reply);
-    }
-    boolean mayDelete =
-        switch (command) {
-          case Command.Unlink _,
-              ObjectCommand.Remove _,
-              Command.Rename _,
-              PosixCommand.RenameWithWhiteout _,
-              Command.CommitPack _ ->
-              true;
-          case CommitFiles m -> m.files().stream().anyMatch(file -> file.name() != null);
-          case Command.Commit m -> m.link().replace();
-          case ExtentCommand.CommitExtents m -> m.link().replace();
-          default -> false;
-        };
-    return mayDelete
-        ? afterFolds(Journals::orphans, reply)
-        : CompletableFuture.completedFuture(reply);
+    return switch (Footprints.of(command).journals()) {
+      case JournalWait.DeletedFiles _ -> afterFolds(Journals::orphans, reply);
+      case JournalWait.Tree tree when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
+          afterFolds(t -> SnapshotFence.journalsBelow(t, tree.directory()), reply);
+      case JournalWait.None _, JournalWait.File _, JournalWait.OtherWriter _, JournalWait.Tree _ ->
+          CompletableFuture.completedFuture(reply);
+    };
   }
 
   private CompletableFuture<Message> afterFolds(

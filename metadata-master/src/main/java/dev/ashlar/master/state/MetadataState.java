@@ -158,7 +158,7 @@ public final class MetadataState {
           case TreeCommand m -> new SnapshotCommands(c).apply(m);
           case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
         };
-    ChangeLog.record(c, client, command, reply, names.changed());
+    ChangeLog.record(c, client, Footprints.of(command).event(), names.takeChanges());
     return reply;
   }
 

@@ -88,18 +88,20 @@ final class Sessions {
 
   private static Message execute(Changes changes, ClientCommand c, @Nullable Caller caller) {
     changes.caller(caller);
-    TreeGuard.requireLive(c.command());
+    Footprint footprint = Footprints.of(c.command());
+    footprint.changed().forEach(TreeGuard::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          new TreeGuard(changes).check(command);
+          new TreeGuard(changes).check(footprint);
           // A snapshot loses nothing by leaving a lapsed delegation alone.
           boolean mayRevoke = !(command instanceof TreeCommand.CreateSnapshot);
           ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, mayRevoke);
           if (revoked != null && command instanceof TreeCommand.CreateSnapshot m) {
             SnapshotFence.raise(changes, m.directory());
           }
-          ErrorReply retry = revoked != null ? revoked : new LeaseGrace(changes).clearWay(command);
+          ErrorReply retry =
+              revoked != null ? revoked : new LeaseGrace(changes).clearWay(footprint);
           return retry != null
               ? retry
               : MetadataState.applyClientCommand(changes, c.client(), command);

@@ -98,7 +98,7 @@ final class DelegatedTree {
         Node node = find(m.inode());
         yield node != null && !node.external;
       }
-      default -> false;
+      default -> true; // returning the delegation first is always safe
     };
   }
 

@@ -5,6 +5,8 @@ import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
+import dev.ashlar.master.state.Footprint;
+import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Tables;
@@ -15,17 +17,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
-import dev.ashlar.protocol.message.ExtentCommand.CloneRange;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.RecordCodec;
-import dev.ashlar.protocol.message.TreeCommand;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -96,42 +92,15 @@ public final class Metadata {
 
   /** Returns why a command that adds metadata must be rejected as the store is full, or else "". */
   public String noSpace(Command command) {
-    return switch (command) {
-      case Command.Mkdir _,
-          Command.Create _,
-          Command.Mknod _,
-          Command.Symlink _,
-          Command.HardLink _,
-          Command.SetXattr _,
-          Command.Stage _,
-          Command.Allocate _ ->
-          store.full();
-      case CloneRange _,
-          ObjectCommand.PutDirectory _,
-          PosixCommand.CreateHeld _,
-          PosixCommand.Delegate _,
-          TreeCommand.CreateSnapshot _,
-          PosixCommand.CreateUnnamed _,
-          PosixCommand.MakeSpecial _ ->
-          store.full();
-      case AllocateChunks a -> noSpace(a.allocation());
-      case CommitFiles m when m.files().stream().anyMatch(Metadata::addsRows) -> store.full();
-      case Command.CommitPack p when !p.files().isEmpty() -> store.full();
-      default -> "";
-    };
-  }
-
-  private static boolean addsRows(CommitFiles.File file) {
-    CommitFiles.Name name = file.name();
-    return file.target() instanceof CommitFiles.Created
-        || (file.target() instanceof CommitFiles.Delegated operation
-            && operation.command() != null
-            && operation.inode() != 0)
-        || (name != null && name.weight() > 0);
+    return noSpace(Footprints.of(command).store());
   }
 
   public String noSpace(Allocation allocation) {
-    return allocation.count() == 0 || allocation.useReserve() ? "" : store.full();
+    return noSpace(Footprints.store(allocation));
+  }
+
+  private String noSpace(Footprint.Store need) {
+    return need == Footprint.Store.NEEDS_SPACE ? store.full() : "";
   }
 
   /** The feature level that this master has applied. */

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -28,8 +29,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the command of a restricted caller in the same transaction that applies it. A command that
- * is not listed is denied.
+ * Checks the command of a restricted caller in the same transaction that applies it. The switch has
+ * no * default, so a new command does not compile until it has a rule.
  *
  * <p>A lease is like a file descriptor: permission is checked when it is granted. Commands under a
  * lease can name only the chunks that were staged under it.
@@ -61,19 +62,18 @@ public final class CommandGuard {
 
   /** Passes the permitted form of the command to {@code execute}, or throws a {@link Refusal}. */
   public Message apply(Command command, Function<Command, Message> execute) {
-    return switch (command) {
-      case Command.SetAttr m -> execute.apply(attributes.set(m));
-      case Command.CommitPack m -> commitPack(m, execute);
-      case PosixCommand.SetLocks m -> setLocks(m, execute);
-      default -> {
-        check(command);
-        Message reply = execute.apply(newInodes.assignOwner(command));
-        if (reply instanceof MasterReply.Opened opened) {
-          grant(command, opened);
-        }
-        yield reply;
-      }
-    };
+    if (command instanceof Command.CommitPack m) {
+      return commitPack(m, execute);
+    }
+    Message reply = execute.apply(permitted(command));
+    if (reply instanceof MasterReply.Opened opened) {
+      grant(command, opened);
+    }
+    return command instanceof PosixCommand.SetLocks m
+            && reply instanceof PosixReply.Granted granted
+            && !permissions.mayUse(m.key().inode(), Permissions.STAT)
+        ? new PosixReply.Granted(granted.token(), null)
+        : reply;
   }
 
   /** Records the rights with which a command has opened a file. */
@@ -95,7 +95,8 @@ public final class CommandGuard {
         (writes ? Mode.WRITE : 0) | (permissions.allows(inode, Mode.READ) ? Mode.READ : 0));
   }
 
-  private void check(Command command) {
+  /** Checks a command. Returns it with the owner and the mode that the caller may set. */
+  private Command permitted(Command command) {
     switch (command) {
       case Command.OpenSession _,
           Command.CloseSession _,
@@ -110,30 +111,61 @@ public final class CommandGuard {
           PosixCommand.DropHolds _ -> {}
       case PosixCommand.UrgeRecall _ -> {} // has an effect only for a hold that waits to write
       case ExtentCommand.Relocate _ -> {} // moves only the extents of Permissions.relocatable
-      case CommitFiles _ -> {} // FileCommits asks this guard about each file
-      case Command.Allocate m when m.fresh() -> {}
-      case Command.Mkdir m -> entries.mkdir(m.parent(), m.name());
-      case PosixCommand.Delegate m
-          when caller.uid() == 0
-              && !NewInodes.isVolumeDirectory(m.directory().parent(), m.directory().name()) ->
-          check(m.directory());
-      case Command.Mknod m -> entries.create(m.parent(), m.name(), NodeType.FILE);
-      case PosixCommand.CreateHeld m -> check(m.file());
-      case PosixCommand.CreateUnnamed m ->
-          permissions.require(m.file().parent(), Mode.WRITE | Mode.SEARCH);
+      case CommitFiles _, Command.CommitPack _ -> {} // each file is checked by itself
+      case Command.Allocate m -> allowOnly(m.fresh(), m);
+      case Command.Mkdir m -> {
+        entries.mkdir(m.parent(), m.name());
+        return newInodes.assignOwner(m);
+      }
+      case PosixCommand.Delegate m -> {
+        Command.Mkdir directory = m.directory();
+        allowOnly(
+            caller.uid() == 0 && !NewInodes.isVolumeDirectory(directory.parent(), directory.name()),
+            m);
+        entries.mkdir(directory.parent(), directory.name());
+      }
+      case Command.Create m -> {
+        create(m);
+        return newInodes.assignOwner(m);
+      }
+      case Command.Mknod m -> {
+        entries.create(m.parent(), m.name(), NodeType.FILE);
+        return newInodes.assignOwner(m);
+      }
+      case PosixCommand.CreateHeld m -> {
+        entries.create(m.file().parent(), m.file().name(), NodeType.FILE);
+        return new PosixCommand.CreateHeld(m.hold(), newInodes.assignOwner(m.file()), m.dropped());
+      }
+      case PosixCommand.CreateUnnamed m -> {
+        permissions.require(m.file().parent(), Mode.WRITE | Mode.SEARCH);
+        return new PosixCommand.CreateUnnamed(
+            m.hold(), newInodes.assignOwner(m.file()), m.dropped());
+      }
+      case PosixCommand.MakeSpecial m -> {
+        makeSpecial(m.node(), m.rdev());
+        return new PosixCommand.MakeSpecial(newInodes.assignOwner(m.node()), m.rdev());
+      }
+      case Command.Symlink m -> {
+        entries.create(m.parent(), m.name(), NodeType.SYMLINK);
+        return newInodes.assignOwner(m);
+      }
+      case Command.Stage m -> {
+        entries.stage(m.policyParent());
+        return newInodes.assignOwner(m);
+      }
       case PosixCommand.RenameWithWhiteout m -> {
         entries.rename(m.rename());
-        permissions.require(
-            m.rename().parent(), Mode.WRITE | Mode.SEARCH); // a volume limit allows only files
+        // A volume limit allows only files.
+        permissions.require(m.rename().parent(), Mode.WRITE | Mode.SEARCH);
+        return newInodes.assignOwner(m);
       }
-      case PosixCommand.MakeSpecial m -> makeSpecial(m.node(), m.rdev());
-      case Command.Symlink m -> entries.create(m.parent(), m.name(), NodeType.SYMLINK);
+      case Command.SetAttr m -> {
+        return attributes.set(m);
+      }
       case Command.HardLink m -> entries.hardLink(m);
       case Command.Unlink m -> entries.remove(m.parent(), m.name());
       case Command.Rmdir m -> entries.remove(m.parent(), m.name());
       case Command.Rename m -> entries.rename(m);
-      case Command.Create m -> create(m);
-      case Command.Stage m -> entries.stage(m.policyParent());
       case Command.AcquireLease m -> permissions.require(m.inode(), Mode.WRITE);
       case Command.BreakLease m ->
           permissions.requireOwner(permissions.visible(m.inode()), "break its lease");
@@ -142,6 +174,7 @@ public final class CommandGuard {
       case PosixCommand.HoldFile m
           when (Grants.rights(c, Grants.key(m.inode(), m.hold())) & Mode.WRITE) != 0 -> {}
       case PosixCommand.HoldFile m -> permissions.require(m.inode(), Mode.WRITE);
+      case PosixCommand.SetLocks m -> setLocks(m);
       case Command.Truncate m when m.epoch() == 0 -> {
         permissions.require(m.inode(), Mode.WRITE);
         attributes.clearSetId(m.inode());
@@ -156,17 +189,34 @@ public final class CommandGuard {
         readers(m.source()).requireRead(m.source());
         write(m.inode(), Command.Link.NONE);
       }
-      case TreeCommand m when caller.uid() == 0 && !(m instanceof TreeCommand.SetQuota) ->
-          permissions.require(m.directory(), Mode.WRITE);
+      case TreeCommand.CreateSnapshot m -> manageTree(m);
+      case TreeCommand.DeleteSnapshot m -> manageTree(m);
+      case TreeCommand.SetSchedule m -> manageTree(m);
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->
           permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
-      default ->
-          throw permissions.denied(
-              command.getClass().getSimpleName(),
-              "this needs credentials without a uid, path or volume");
+      case TreeCommand.SetQuota _,
+          ObjectCommand.PutDirectory _,
+          ObjectCommand.Remove _,
+          ObjectCommand.CreateAccessKey _,
+          ObjectCommand.RemoveAccessKey _ ->
+          allowOnly(false, command);
     }
+    return command;
+  }
+
+  private void allowOnly(boolean allowed, Command command) {
+    if (!allowed) {
+      throw permissions.denied(
+          command.getClass().getSimpleName(),
+          "this needs credentials without a uid, path or volume");
+    }
+  }
+
+  private void manageTree(TreeCommand m) {
+    allowOnly(caller.uid() == 0, m);
+    permissions.require(m.directory(), Mode.WRITE);
   }
 
   private void create(Command.Create m) {
@@ -232,7 +282,7 @@ public final class CommandGuard {
   }
 
   /** Unlocking is always allowed, and so are locks on a deleted file. */
-  private Message setLocks(PosixCommand.SetLocks m, Function<Command, Message> execute) {
+  private void setLocks(PosixCommand.SetLocks m) {
     long inode = m.key().inode();
     boolean deleted =
         c.inode(inode) == null
@@ -244,11 +294,6 @@ public final class CommandGuard {
         permissions.requireUse(inode, Mode.WRITE);
       }
     }
-    Message reply = execute.apply(m);
-    return reply instanceof PosixReply.Granted granted
-            && !permissions.mayUse(inode, Permissions.STAT)
-        ? new PosixReply.Granted(granted.token(), null)
-        : reply;
   }
 
   /** Each file of a pack is permitted or refused by itself. */

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
@@ -56,6 +57,7 @@ public final class FileCommits {
   private final long client;
   private final LeaseTable leases;
   private final FileNamer namer;
+  private final DirectoryEntries names;
 
   /** Null unless the caller's credentials are restricted. */
   private final @Nullable CommandGuard guard;
@@ -63,6 +65,7 @@ public final class FileCommits {
   public FileCommits(Changes c, DirectoryEntries names, long client) {
     this.c = c;
     this.client = client;
+    this.names = names;
     leases = new LeaseTable(c);
     namer = new FileNamer(c, names);
     guard = CommandGuard.ifRestricted(c, client);
@@ -177,6 +180,7 @@ public final class FileCommits {
       c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
     List<PackedOutcome> outcomes = new ArrayList<>();
+    List<Long> modified = new ArrayList<>();
     int[] reasons = new int[m.files().size()];
     for (File file : m.files()) {
       try {
@@ -187,11 +191,15 @@ public final class FileCommits {
               case CommitFiles.Delegated target -> applyDelegated(target, file, chunks);
             };
         outcomes.add(new PackedOutcome(attr, null));
+        if (attr != null && file.name() == null) {
+          modified.add(attr.inode());
+        }
       } catch (Refusal refusal) {
         reasons[outcomes.size()] = refusal.reply().reasonNumber();
         outcomes.add(new PackedOutcome(null, refusal.reply().withoutReason()));
       }
     }
+    ChangeLog.recordPack(c, client, modified, names.takeChanges());
     return new FilesCommitted(
         outcomes, null, spares, c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
   }

@@ -133,7 +133,7 @@ public final class StepwiseEdit {
       new Holds(c).leaseEnded(inode);
     }
     if (published) {
-      ChangeLog.recordContent(c, writer(), inode, names.changed());
+      ChangeLog.recordContent(c, writer(), inode, names.takeChanges());
     }
     return change.kind() == Kind.SMALL_FILE ? null : reply;
   }

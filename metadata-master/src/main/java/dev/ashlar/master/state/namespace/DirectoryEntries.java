@@ -34,9 +34,11 @@ public final class DirectoryEntries {
     this.contents = contents;
   }
 
-  /** The changes made through this object, in order. */
-  public List<EntryChange> changed() {
-    return changed;
+  /** The changes made through this object since the last call, in order. */
+  public List<EntryChange> takeChanges() {
+    List<EntryChange> taken = List.copyOf(changed);
+    changed.clear();
+    return taken;
   }
 
   private void note(ChangeKind kind, long parent, String name, EntryRow entry) {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -7,14 +8,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import dev.ashlar.protocol.message.PosixReply.EntryChange;
 import dev.ashlar.protocol.message.PosixReply.LoggedChange;
@@ -25,6 +18,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The most recent changes to files and directories. The log is replicated, so a failover causes no
@@ -94,36 +88,33 @@ public final class ChangeLog {
 
   /** Logs a successful command, which changed the directory entries in {@code names}. */
   public static void record(
-      Changes c, long client, Command command, Message reply, List<EntryChange> names) {
+      Changes c, long client, Footprint.Event event, List<EntryChange> names) {
     append(
         c,
         client,
-        () -> {
-          if (command instanceof CommitFiles m
-              && reply instanceof ExtentReply.FilesCommitted done) {
-            return fileChanges(c, m, done, names);
-          }
-          return names.isEmpty() ? inodeChanges(c, command, reply) : names;
-        });
-  }
-
-  /** The files that got a name are among {@code names}; the others were modified. */
-  private static List<EntryChange> fileChanges(
-      Tables t, CommitFiles command, ExtentReply.FilesCommitted reply, List<EntryChange> names) {
-    List<EntryChange> changes = new ArrayList<>();
-    for (int i = 0; i < command.files().size(); i++) {
-      Attr file = reply.outcomes().get(i).attr();
-      if (file != null && command.files().get(i).name() == null) {
-        changes.addAll(perName(t, ChangeKind.MODIFIED, file.inode()));
-      }
-    }
-    changes.addAll(names);
-    return changes;
+        () ->
+            names.isEmpty() && event.inode() != 0
+                ? perName(c, event.kind(), event.inode())
+                : names);
   }
 
   /** Logs a change of content, which also changed the entries in {@code names}, for a client. */
   public static void recordContent(Changes c, long client, long inode, List<EntryChange> names) {
-    append(c, client, () -> names.isEmpty() ? perName(c, ChangeKind.MODIFIED, inode) : names);
+    record(c, client, new Footprint.Event(ChangeKind.MODIFIED, inode), names);
+  }
+
+  /** Logs files of a pack: those that got new content, and the entries of those that got a name. */
+  public static void recordPack(
+      Changes c, long client, List<Long> modified, List<EntryChange> names) {
+    append(
+        c,
+        client,
+        () ->
+            Stream.concat(
+                    modified.stream()
+                        .flatMap(inode -> perName(c, ChangeKind.MODIFIED, inode).stream()),
+                    names.stream())
+                .toList());
   }
 
   private static void append(Changes c, long client, Supplier<List<EntryChange>> changes) {
@@ -145,27 +136,6 @@ public final class ChangeLog {
       c.visitKeys(Table.CHANGE_LOG.key(), Table.CHANGE_LOG.key(next - CAPACITY_BYTES), old::add);
       old.forEach(c::delete);
     }
-  }
-
-  private static List<EntryChange> inodeChanges(Tables t, Command command, Message reply) {
-    if (reply instanceof PosixReply.SmallFilesCommitted small) {
-      return small.outcomes().stream()
-          .map(MasterReply.PackedOutcome::attr)
-          .filter(Objects::nonNull)
-          .flatMap(file -> perName(t, ChangeKind.MODIFIED, file.inode()).stream())
-          .toList();
-    }
-    return switch (command) {
-      case Command.Commit m -> perName(t, ChangeKind.MODIFIED, m.inode());
-      case Command.Truncate m -> perName(t, ChangeKind.MODIFIED, m.inode());
-      case ExtentCommand.CommitExtents m -> perName(t, ChangeKind.MODIFIED, m.inode());
-      case ExtentCommand.CloneRange m -> perName(t, ChangeKind.MODIFIED, m.inode());
-      case Command.SetAttr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
-      case Command.SetXattr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
-      case Command.RemoveXattr m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
-      case ExtentCommand.SetFilePolicy m -> perName(t, ChangeKind.ATTRIBUTES, m.inode());
-      default -> List.of();
-    };
   }
 
   private static List<EntryChange> perName(Tables t, ChangeKind kind, long inode) {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.LeaseTable;
@@ -12,7 +13,6 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
@@ -110,29 +110,22 @@ public final class LeaseGrace {
    * Revokes what lapsed leases keep from a permitted command. Returns the reply that makes its
    * sender repeat it, or null if nothing was in its way.
    */
-  public @Nullable ErrorReply clearWay(Command command) {
-    if (!c.isBounded()) {
-      return null;
-    }
-    boolean revoked =
-        switch (command) {
-          case PosixCommand.HoldFile m -> {
-            requireResumed(m.hold().clientLease());
-            yield m.wish() == PosixCommand.LeaseWish.RECALL && revokeWriter(m.inode(), _ -> true);
-          }
-          case PosixCommand.SetLocks m -> {
-            requireResumed(m.clientLease());
-            yield revokeLocks(m);
-          }
-          case Command.AcquireLease m -> revokeWriter(m.inode(), _ -> true);
-          case Command.Truncate m when m.epoch() == 0 -> revokeWriter(m.inode(), _ -> true);
-          case Command.Create m when !m.exclusive() -> {
-            EntryRow existing = Inodes.entryIfValid(c, m.parent(), m.name());
-            yield existing != null && revokeWriter(existing.inode(), _ -> true);
-          }
-          default -> false;
-        };
-    return revoked ? REVOKED : null;
+  public @Nullable ErrorReply clearWay(Footprint footprint) {
+    return c.isBounded() && footprint.lapsedLeases().test(this) ? REVOKED : null;
+  }
+
+  public boolean revokeFor(PosixCommand.HoldFile m) {
+    requireResumed(m.hold().clientLease());
+    return m.wish() == PosixCommand.LeaseWish.RECALL && revokeWriter(m.inode());
+  }
+
+  public boolean revokeWriter(long parent, String name) {
+    EntryRow existing = Inodes.entryIfValid(c, parent, name);
+    return existing != null && revokeWriter(existing.inode());
+  }
+
+  public boolean revokeWriter(long inode) {
+    return revokeWriterIf(inode, _ -> true);
   }
 
   void requireResumed(long clientLease) {
@@ -142,7 +135,7 @@ public final class LeaseGrace {
     }
   }
 
-  private boolean revokeWriter(long inode, LongPredicate ofClientLease) {
+  private boolean revokeWriterIf(long inode, LongPredicate ofClientLease) {
     long writer = Holds.writingClientLease(c, inode);
     boolean revoke = writer != 0 && ofClientLease.test(writer) && isLapsed(c, writer);
     if (revoke) {
@@ -154,7 +147,8 @@ public final class LeaseGrace {
   /**
    * Ends the write lease too, so that writes under the lock cannot follow those of its next holder.
    */
-  private boolean revokeLocks(PosixCommand.SetLocks m) {
+  public boolean revokeFor(PosixCommand.SetLocks m) {
+    requireResumed(m.clientLease());
     List<PosixReply.Blocked> blockers =
         LockTable.conflicts(c, m.clientLease(), m.key(), m.ranges());
     if (blockers.isEmpty()
@@ -166,7 +160,7 @@ public final class LeaseGrace {
       if (c.budget() == 0) {
         break;
       }
-      var _ = revokeWriter(inode, writer -> writer == lock.clientLease());
+      var _ = revokeWriterIf(inode, writer -> writer == lock.clientLease());
       LockTable.dropFile(c, lock.clientLease(), inode);
       recordRevoked(lock.clientLease(), inode);
     }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -12,11 +13,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.JournalCommand;
-import dev.ashlar.protocol.message.PosixCommand;
-import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -59,73 +56,35 @@ public final class TreeGuard {
     }
   }
 
-  /** Like {@link #requireLive(long)}, for the inodes that a command changes. */
-  public static void requireLive(Command command) {
-    switch (command) {
-      case Command.Mkdir m -> requireLive(m.parent());
-      case Command.Create m -> requireLive(m.parent());
-      case Command.Mknod m -> requireLive(m.parent());
-      case Command.Symlink m -> requireLive(m.parent());
-      case Command.HardLink m -> requireLive(Math.max(m.inode(), m.parent()));
-      case Command.Rename m -> requireLive(Math.max(m.parent(), m.newParent()));
-      case PosixCommand.Delegate m -> requireLive(m.directory());
-      case PosixCommand.CreateHeld m -> requireLive(m.file());
-      case PosixCommand.MakeSpecial m -> requireLive(m.node());
-      case PosixCommand.RenameWithWhiteout m -> requireLive(m.rename());
-      case Command.Unlink m -> requireLive(m.parent());
-      case Command.Rmdir m -> requireLive(m.parent());
-      case Command.Stage m -> requireLive(m.policyParent());
-      case PosixCommand.CreateUnnamed m -> requireLive(m.file().parent());
-      case Command.SetAttr m -> requireLive(m.inode());
-      case Command.SetXattr m -> requireLive(m.inode());
-      case Command.RemoveXattr m -> requireLive(m.inode());
-      case Command.Truncate m -> requireLive(m.inode());
-      case Command.AcquireLease m -> requireLive(m.inode());
-      case PosixCommand.HoldFile m -> requireLive(m.inode());
-      case ExtentCommand.SetFilePolicy m -> requireLive(m.inode());
-      case TreeCommand m -> requireLive(m.directory());
-      default -> {}
+  public void check(Footprint footprint) {
+    // Quotas and the depth of a tree rest on the usage ledger, which starts at level 4.
+    if (c.isBounded() && UsageLedger.cursor(c) != 0) {
+      footprint.quotas().accept(this);
     }
   }
 
-  public void check(Command command) {
-    if (!c.isBounded() || UsageLedger.cursor(c) == 0) {
-      return;
-    }
-    switch (command) {
-      case Command.Mkdir m -> {
-        requireDepth(m.parent(), 1);
-        create(m.parent(), m.name());
-      }
-      case Command.Create m -> create(m.parent(), m.name());
-      case Command.Mknod m -> create(m.parent(), m.name());
-      case Command.Symlink m -> create(m.parent(), m.name());
-      case PosixCommand.Delegate m -> check(m.directory());
-      case PosixCommand.CreateHeld m -> check(m.file());
-      case PosixCommand.MakeSpecial m -> check(m.node());
-      case PosixCommand.RenameWithWhiteout m -> {
-        check(m.rename());
-        quotas.requireNewFile(m.rename().parent(), 0, null, () -> 0);
-      }
-      case Command.HardLink m -> link(m);
-      case Command.Rename m -> rename(m);
-      case JournalCommand.OpenJournal m -> openJournal(m.inode());
-      default -> {}
-    }
+  public void mkdir(Command.Mkdir m) {
+    requireDepth(m.parent(), 1);
+    create(m.parent(), m.name());
   }
 
-  private void create(long parent, String name) {
+  public void renameWithWhiteout(Command.Rename m) {
+    rename(m);
+    quotas.requireNewFile(m.parent(), 0, null, () -> 0);
+  }
+
+  public void create(long parent, String name) {
     quotas.requireEntry(parent, name, ONE_INODE);
   }
 
-  private void link(Command.HardLink m) {
+  public void link(Command.HardLink m) {
     InodeRow file = c.inode(m.inode());
     if (file != null && file.attr().links() == 0) {
       quotas.requireEntry(m.parent(), m.name(), quotas.totals(m.inode()));
     }
   }
 
-  private void rename(Command.Rename m) {
+  public void rename(Command.Rename m) {
     EntryRow source =
         m.parent() == m.newParent() ? null : Inodes.entryIfValid(c, m.parent(), m.name());
     if (source != null) {
@@ -145,7 +104,7 @@ public final class TreeGuard {
   }
 
   /** Every change updates the totals of all directories above it. */
-  private void requireDepth(long parent, int added) {
+  public void requireDepth(long parent, int added) {
     int levels = added;
     for (InodeRow at = c.inode(parent); at != null && at.parent() != 0; at = c.inode(at.parent())) {
       if (++levels > Inodes.MAX_DEPTH) {
@@ -157,7 +116,7 @@ public final class TreeGuard {
   }
 
   /** After either refusal the writer commits instead. */
-  private void openJournal(long inode) {
+  public void openJournal(long inode) {
     InodeRow file = c.inode(inode);
     if (file != null) {
       quotas.requireJournal(file);

@@ -1,0 +1,60 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.state.posix.CommandTargets;
+import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.message.PosixReply.ChangeKind;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * What a client's command touches: its answer to each rule that spans commands. {@link Footprints}
+ * has one for every command. Log entries replay through these answers, so changing one needs a
+ * feature level, except for {@code journals} and {@code store}, which only the leader asks.
+ *
+ * @param changed the inodes that it changes, none of which may be in a snapshot
+ * @param quotas checks what it adds against the quotas and the depth of the tree
+ * @param delegations names the inodes whose delegations must be recalled first
+ * @param lapsedLeases revokes what lapsed leases keep from it, and tells whether there was any
+ */
+@NullMarked
+public record Footprint(
+    List<Long> changed,
+    Consumer<TreeGuard> quotas,
+    Consumer<CommandTargets> delegations,
+    Predicate<LeaseGrace> lapsedLeases,
+    JournalWait journals,
+    Event event,
+    Store store) {
+  /** The fsync journals that must be folded around a command. */
+  public sealed interface JournalWait {
+    record None() implements JournalWait {}
+
+    /** Before the command, which reads the file's content or returns its attributes. */
+    record File(long inode) implements JournalWait {}
+
+    /** Like {@link File}, unless the journal is the sender's own or is stuck. */
+    record OtherWriter(long inode) implements JournalWait {}
+
+    /** Before the reply, so that the writers of the files that it has deleted are fenced. */
+    record DeletedFiles() implements JournalWait {}
+
+    /** Before the sender repeats the command, which needs a tree without journals. */
+    record Tree(long directory) implements JournalWait {}
+  }
+
+  /** What the change log records if the command has changed no directory entry. */
+  public record Event(ChangeKind kind, long inode) {
+    public static final Event NONE = new Event(ChangeKind.MODIFIED, 0);
+  }
+
+  /** What happens to the command while the metadata store is full. */
+  public enum Store {
+    /** It adds rows, and is refused. */
+    NEEDS_SPACE,
+    /** It adds few rows or none, or is needed to free space. */
+    WORKS_WHEN_FULL
+  }
+}
