@@ -14,6 +14,7 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
@@ -133,6 +134,22 @@ class S3GatewayTest {
 
   private long inode(String path) throws IOException {
     return host.resolve("/buckets/" + bucket + path).attr().inode();
+  }
+
+  @Test
+  void bucketWithSettingsThatAKeyCannotSetIsNotDeleted() throws IOException {
+    long inode = inode("");
+    Executable delete = () -> s3.deleteBucket(b -> b.bucket(bucket));
+    admin.quotas().set(inode, 1, 0);
+    fails("AccessDenied", delete);
+    admin.quotas().set(inode, 0, 0);
+    admin.snapshots().schedule(new TreeCommand.SetSchedule(inode, "", 3_600_000, 1));
+    fails("AccessDenied", delete);
+    admin.snapshots().schedule(new TreeCommand.SetSchedule(inode, "", 0, 1));
+    admin.setxattr(inode, "ashlar.policy", "mirror-3".getBytes(UTF_8), false, false);
+    fails("AccessDenied", delete);
+    admin.removexattr(inode, "ashlar.policy");
+    s3.deleteBucket(b -> b.bucket(bucket));
   }
 
   private static void fails(String code, Executable call) {

@@ -138,6 +138,17 @@ final class SecureClusterTest {
   }
 
   @Test
+  void policyChangeOfSharedDataWaitsForTheLeadersCompactor() throws IOException {
+    ashlar("mkdir /shared").expect(0);
+    ashlar("put $D/f /shared/f").expect(0);
+    ashlar("snapshot create /shared@s").expect(0);
+    ashlar("policy set /shared/f mirror-2").expect(0, "now uses mirror-2");
+    assertFalse(ashlar("stat /shared/f").output().contains("rs-2-1"));
+    ashlar("get /shared/.snapshots/s/f $D/frozen").expect(0);
+    assertArrayEquals(content, Files.readAllBytes(dir.resolve("frozen")));
+  }
+
+  @Test
   void oldDataIsReadMovedCheckedAndBackedUp() throws IOException {
     ashlar("server drain server-1 --wait").expect(0);
     ashlar("get /f $D/back").expect(0);

@@ -20,6 +20,9 @@ public final class FeatureLevel {
   /** Adds the guards on shared data, on directory settings and on the cluster's own directories. */
   public static final int GUARDS = 5;
 
+  /** The budget of a log entry counts the rows that its walks of the tree read. */
+  public static final int READ_BUDGET = 5;
+
   /** Stored replies have an {@link ErrorReason}. */
   public static final int ERROR_REASONS = 5;
 

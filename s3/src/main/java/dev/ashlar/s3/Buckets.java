@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
@@ -122,6 +123,7 @@ record Buckets(Storage storage) {
   void delete(Call call) throws IOException {
     String name = call.request().bucket();
     long bucket = storage.bucket(name);
+    requireUnconfigured(bucket);
     try {
       if (storage.objects().list(bucket, "", "", "", 1).isEmpty()
           && hasOnlyDirectories(bucket, "", _ -> {})) {
@@ -135,6 +137,19 @@ record Buckets(Storage storage) {
     }
     new Uploads(storage).discardAll(bucket);
     call.response().send(204);
+  }
+
+  /** A key cannot set a quota, a policy or a schedule, so it cannot delete one with its bucket. */
+  private void requireUnconfigured(long bucket) throws IOException {
+    AshlarFileSystem fs = storage.fs();
+    if (!fs.getattr(bucket).policy().isEmpty()
+        || fs.quotas().usage(bucket, false).quotas().stream()
+            .anyMatch(quota -> quota.directory() == bucket)
+        || fs.snapshots().schedules().stream()
+            .anyMatch(schedule -> schedule.directory() == bucket)) {
+      throw S3Error.ACCESS_DENIED.because(
+          "The bucket has a quota, a storage policy or a snapshot schedule: an administrator can remove it with 'ashlar rm -r'");
+    }
   }
 
   /** Whether a tree has neither files nor snapshots. Visits its directories, the deepest first. */

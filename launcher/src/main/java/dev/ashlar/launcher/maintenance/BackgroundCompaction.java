@@ -28,18 +28,22 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
   private final Compactor restorer;
   private final BooleanSupplier proceed;
   private final BooleanSupplier hasNarrowData;
+  private final BooleanSupplier requested;
   private final Duration interval;
   private long nextRoundNs;
   private long nextRestoreNs;
 
   /**
+   * @param requested whether a client waits for a round
    * @param interval the pause between rounds
    */
   public BackgroundCompaction(
       AshlarFileSystem files,
       BooleanSupplier proceed,
       BooleanSupplier hasNarrowData,
+      BooleanSupplier requested,
       Duration interval) {
+    this.requested = requested;
     this.proceed = proceed;
     this.hasNarrowData = hasNarrowData;
     this.interval = interval;
@@ -55,7 +59,7 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
 
   @Override
   public Duration run() {
-    if (restoreFirst() && System.nanoTime() - nextRoundNs >= 0) {
+    if (restoreFirst() && (requested.getAsBoolean() || System.nanoTime() - nextRoundNs >= 0)) {
       long skipped = round();
       nextRoundNs = System.nanoTime() + interval.multipliedBy(1 + skipped).toNanos();
     }

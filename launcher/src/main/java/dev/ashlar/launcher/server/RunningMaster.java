@@ -39,7 +39,12 @@ public record RunningMaster(MasterConfig config, MasterServer server, List<Leade
                   "compactor",
                   BackgroundCompaction.poll(repackEvery),
                   (files, proceed) ->
-                      new BackgroundCompaction(files, proceed, server::hasNarrowData, repackEvery)),
+                      new BackgroundCompaction(
+                          files,
+                          proceed,
+                          server::hasNarrowData,
+                          server::takeCompactionRequest,
+                          repackEvery)),
               new LeaderTask(
                   server,
                   config,

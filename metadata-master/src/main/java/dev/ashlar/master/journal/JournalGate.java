@@ -214,7 +214,7 @@ public final class JournalGate {
     return switch (Footprints.of(command).journals()) {
       case JournalWait.DeletedFiles _ -> afterFolds(Journals::orphans, reply);
       case JournalWait.Tree tree when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
-          afterFolds(t -> SnapshotFence.journalsBelow(t, tree.directory()), reply);
+          afterFolds(t -> SnapshotFence.obstacles(t, tree.directory()).journals(), reply);
       case JournalWait.None _, JournalWait.File _, JournalWait.OtherWriter _, JournalWait.Tree _ ->
           CompletableFuture.completedFuture(reply);
     };

@@ -90,15 +90,18 @@ final class Authorizer {
   /** Applies the rules that precede placement or depend on the leader's pins. */
   static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
     Caller caller = restricted(r);
+    // A token to extend a chunk would also read and replace its bytes, which others may share.
+    if (s.command() instanceof Command.Allocate m
+        && (caller != null || (r.identity() != null && metadata.level() >= FeatureLevel.GUARDS))) {
+      return new Command.Allocate(
+          m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups());
+    }
     if (caller == null) {
       BackupGuard backups = BackupGuard.of(r, metadata);
       return backups == null ? s.command() : backups.permit(s);
     }
     return switch (s.command()) {
-      // A token to extend a chunk would also read and replace its bytes, which a clone may share.
-      case Command.Allocate m ->
-          new Command.Allocate(
-              m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups());
+
       // Placement runs before the state machine, and its errors would name a hidden file.
       case Command.Stage m when m.policyParent() != 0 ->
           metadata.read(txn -> {
@@ -156,7 +159,7 @@ final class Authorizer {
     PeerIdentity peer = r.identity();
     return peer == null || (restricted(r) == null && metadata.level() < FeatureLevel.JOURNAL)
         ? command
-        : new AccessCommand.Authenticated(Caller.of(peer), command);
+        : new AccessCommand.Authenticated(Caller.of(peer), command, peer.role());
   }
 
   /** Logs a step of an administrative request; ignores other requests. */

@@ -4,6 +4,7 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LifecycleService;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ChunkLocator;
+import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Refusal;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.JournalCommand;
@@ -32,6 +34,7 @@ import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -346,6 +349,12 @@ final class MasterRequestHandler implements RpcHandler {
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .whenComplete((reply, failure) -> {
               authorizer.logDenials(r, reply);
+              if (reply instanceof ExtentReply.Relocated moved
+                  && moved.bytes() == 0
+                  && entry instanceof AccessCommand.Authenticated sender
+                  && sender.role() != IdentityRole.MASTER) {
+                leader.content().requestCompaction();
+              }
               if (failure != null) {
                 fail(r, asUnknownOutcome(Metadata.toClientError(failure)), node);
               } else if (reply instanceof Failure e) {

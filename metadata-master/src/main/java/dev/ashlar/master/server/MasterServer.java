@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
@@ -260,6 +261,13 @@ public final class MasterServer implements AutoCloseable {
     }
     Topology topology = n.metadata().topology();
     return n.metadata().read(txn -> Narrowing.chunks(topology, new Tables(txn))) > 0;
+  }
+
+  /** Whether a client has begun to wait for this leader's compactor since the last call. */
+  public boolean takeCompactionRequest() {
+    MasterNode n = node;
+    Leader leader = n == null ? null : n.leadership().leader();
+    return leader != null && leader.content().takeCompactionRequest();
   }
 
   /** Whether this master leads and any snapshots are scheduled. */

@@ -2,12 +2,19 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Tag;
+import dev.ashlar.protocol.security.IdentityRole;
+import org.jspecify.annotations.Nullable;
 
 /** The log commands of a cluster with credentials. */
 public sealed interface AccessCommand extends LogCommand.Access {
-  /** A client's command with its sender, whose role the leader has checked. */
+  /**
+   * A client's command with its sender, whose role the leader has checked.
+   *
+   * @param role null in the entries of releases before 0.5.0
+   */
   @Tag(2000)
-  record Authenticated(Caller caller, LogCommand.ClientCommand command) implements AccessCommand {}
+  record Authenticated(Caller caller, LogCommand.ClientCommand command, @Nullable IdentityRole role)
+      implements AccessCommand {}
 
   /** Revokes the certificates that were issued for a name until a time. */
   @Tag(2001)

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.content.StepwiseEdit;
 import dev.ashlar.master.state.extent.Relocation;
@@ -77,7 +78,7 @@ public final class Continuations {
         c.page(Continuation.Row.class, owner.prefix(), owner.prefix(), 1)) {
       c.accept();
       c.delete(found.key());
-      c.caller(found.row().caller());
+      c.caller(found.row().caller(), null);
       reply = run(c, found.row().continuation());
     }
     byte[] stored = c.bytes(replyKey); // missing if the client gave up, or the owner is no client
@@ -103,6 +104,9 @@ public final class Continuations {
       }
       case Continuation.Relocate m -> {
         return Relocation.resume(c, m);
+      }
+      case Continuation.CommitPack m -> {
+        return FileCommits.resume(c, m);
       }
       case Continuation.DropStaged m -> new LeaseTable(c).dropStaged(m);
       case Continuation.DropHoldsAndLocks m -> ClientLeases.dropHoldsAndLocks(c, m.clientLease());

@@ -71,6 +71,9 @@ public final class MetadataState {
         () -> {
           Changes changes = begin(txn, timeNs);
           changes.owner(Continuations.ownerOf(command));
+          if (command instanceof AccessCommand.Authenticated a) {
+            changes.caller(a.caller(), a.role());
+          }
           return changes;
         };
     return switch (command) {

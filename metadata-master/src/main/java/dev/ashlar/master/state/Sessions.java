@@ -74,7 +74,7 @@ final class Sessions {
         begin,
         changes ->
             c.noSpace().isEmpty()
-                ? execute(changes, c, caller)
+                ? execute(changes, c)
                 : new ErrorReply(ErrorCode.NO_SPACE, c.noSpace()),
         (changes, reply) -> {
           if (!(reply instanceof Failure e && e.code() == ErrorCode.RETRY)) {
@@ -86,8 +86,8 @@ final class Sessions {
         });
   }
 
-  private static Message execute(Changes changes, ClientCommand c, @Nullable Caller caller) {
-    changes.caller(caller);
+  private static Message execute(Changes changes, ClientCommand c) {
+
     Footprint footprint = Footprints.of(c.command());
     footprint.changed().forEach(TreeGuard::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());

@@ -2,7 +2,7 @@ package dev.ashlar.protocol.security;
 
 import java.util.Locale;
 
-/** The role that a certificate grants. */
+/** The role that a certificate grants. The order is stored in the Raft log: append only. */
 public enum IdentityRole {
   MASTER,
   CHUNK_SERVER,

@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.compact;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -13,6 +14,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,9 +24,12 @@ import java.util.List;
  */
 public final class Reencoder {
   /**
-   * A concurrent compactor can take the bytes of a pass away; after this many, something is wrong.
+   * In a secure cluster, only the leader's compactor moves data that snapshots or clones share. A
+   * copy that moves nothing wakes it, and the run waits for as long as it makes progress.
    */
-  private static final int MAX_IDLE_PASSES = 5;
+  private static final Duration MAX_IDLE = Duration.ofMinutes(5);
+
+  private static final long IDLE_PAUSE_MS = 2_000;
 
   /** Receives the progress of a run. */
   @FunctionalInterface
@@ -36,6 +41,8 @@ public final class Reencoder {
   private final Progress progress;
   private long totalBytes;
   private long doneBytes;
+  private long leftBytes = Long.MAX_VALUE;
+  private long lastProgressNs;
 
   private Reencoder(ClientServices services, Progress progress) {
     this.services = services;
@@ -83,23 +90,28 @@ public final class Reencoder {
   }
 
   private void convert(List<Long> inodes, Policy policy) throws AshlarException {
-    int idlePasses = 0;
     for (List<Long> left = unfinished(inodes, policy);
         !left.isEmpty();
         left = unfinished(left, policy)) {
-      if (idlePasses == MAX_IDLE_PASSES) {
+      if (services.world().nanoTime() - lastProgressNs > MAX_IDLE.toNanos()) {
         throw new AshlarException(
             ErrorCode.CONFLICT,
             "Re-encoding file "
                 + left.getFirst()
-                + " makes no progress because its data keeps moving: try again");
+                + " makes no progress: its data keeps moving, or waits for the leading master because a snapshot or a clone shares it. That work continues in the background; see 'ashlar health'");
       }
       Relocator relocator = new Relocator(services, policy, false, this::copied);
-      for (long inode : left) {
-        queue(inode, relocator);
+      for (int i = 0; i < left.size() && !relocator.isStalled(); i++) {
+        queue(left.get(i), relocator);
       }
-      relocator.finish();
-      idlePasses = relocator.movedBytes() == 0 ? idlePasses + 1 : 0;
+      if (!relocator.isStalled()) {
+        relocator.finish();
+      }
+      if (relocator.movedBytes() == 0) {
+        Waits.sleep(services.world(), IDLE_PAUSE_MS);
+      } else {
+        lastProgressNs = services.world().nanoTime();
+      }
     }
   }
 
@@ -113,7 +125,9 @@ public final class Reencoder {
             0,
             extent -> !extent.chunk().policy().equals(policy));
     try {
-      for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
+      for (List<Extent> run = scanner.next();
+          !run.isEmpty() && !relocator.isStalled();
+          run = scanner.next()) {
         relocator.add(run);
       }
     } catch (AshlarException e) {
@@ -149,6 +163,10 @@ public final class Reencoder {
         ignoreIfDeleted(e);
       }
     }
+    if (bytes < leftBytes) {
+      lastProgressNs = services.world().nanoTime();
+    }
+    leftBytes = bytes;
     totalBytes = Math.max(totalBytes, doneBytes + bytes);
     doneBytes = totalBytes - bytes;
     progress.update(doneBytes, totalBytes);

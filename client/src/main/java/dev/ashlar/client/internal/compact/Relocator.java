@@ -61,6 +61,7 @@ final class Relocator {
   private boolean mayNarrow;
   private long batchBytes;
   private long movedBytes;
+  private boolean stalled;
   private @Nullable AshlarException readFailure;
 
   /**
@@ -88,6 +89,11 @@ final class Relocator {
 
   long movedBytes() {
     return movedBytes;
+  }
+
+  /** Whether the last copy moved nothing: its bytes were gone, or only a master may move them. */
+  boolean isStalled() {
+    return stalled;
   }
 
   /** Queues extents that fit into one chunk and are to be adjacent in it. */
@@ -179,9 +185,11 @@ final class Relocator {
       Command relocate =
           new ExtentCommand.Relocate(
               scratch.inode(), scratch.epoch(), target.chunks(), copy.moves(target.extents()));
-      movedBytes += services.masters().submit(relocate, ExtentReply.Relocated.class).bytes();
+      long moved = services.masters().submit(relocate, ExtentReply.Relocated.class).bytes();
+      movedBytes += moved;
+      stalled = moved == 0;
     }
-    onCopied.accept(copy.length);
+    onCopied.accept(stalled ? 0 : copy.length);
   }
 
   /** A narrow chunk has all its parity, so it is better than a wide one that lacks blocks. */

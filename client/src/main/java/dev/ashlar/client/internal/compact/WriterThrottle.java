@@ -79,7 +79,7 @@ public final class WriterThrottle implements MutableFile.Throttle {
             extent -> extent.length() < large && !extent.chunk().shared());
     Relocator relocator = new Relocator(services, policy, false, _ -> {}).allowNarrow();
     long merged = 0;
-    while (merged < goal) {
+    while (merged < goal && !relocator.isStalled()) {
       List<Extent> run = scanner.next();
       if (run.isEmpty()) {
         cursor = 0;
@@ -92,6 +92,6 @@ public final class WriterThrottle implements MutableFile.Throttle {
       }
     }
     relocator.finish();
-    return merged;
+    return relocator.movedBytes() == 0 ? 0 : merged;
   }
 }

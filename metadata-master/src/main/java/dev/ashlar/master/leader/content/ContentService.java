@@ -35,6 +35,7 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 
 /** Answers requests about extents and the feature level during one term. Thread-safe. */
@@ -56,12 +57,23 @@ public final class ContentService {
   private final LeaseMonitor leases;
   private final ReadPins pins;
   private final FeatureUpgrade upgrade;
+  private final AtomicBoolean compactionWanted = new AtomicBoolean();
 
   public ContentService(Metadata metadata, LeaseMonitor leases) {
     this.metadata = metadata;
     this.leases = leases;
     pins = leases.pins();
     upgrade = new FeatureUpgrade(metadata, metadata.world()::nanoTime);
+  }
+
+  /** Notes that a client has tried to move data that only the leader's compactor may move. */
+  public void requestCompaction() {
+    compactionWanted.set(true);
+  }
+
+  /** Whether compaction was requested since the last call. */
+  public boolean takeCompactionRequest() {
+    return compactionWanted.getAndSet(false);
   }
 
   public void heard(MasterRequest.Heartbeat h) {

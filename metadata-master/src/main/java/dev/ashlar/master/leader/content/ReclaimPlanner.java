@@ -42,6 +42,9 @@ import org.jspecify.annotations.Nullable;
 public final class ReclaimPlanner {
   private static final int ROWS_PER_CALL = 16 * Reclamation.ROWS_PER_COMMAND;
 
+  /** Finding the snapshots of a file takes a walk in each. This bounds those of one queue. */
+  private static final int READS_PER_CALL = 8 * ROWS_PER_CALL;
+
   private final ReadPins pins;
   private long nextRewritten;
   private @Nullable FileScan scan;
@@ -82,10 +85,18 @@ public final class ReclaimPlanner {
     private final List<LogCommand> purges = new ArrayList<>();
     private final List<Reclamation.Batch> batches = new ArrayList<>();
     private final List<Retained> retained = new ArrayList<>();
+    private long maxReads = Long.MAX_VALUE;
 
     Round(Tables t) {
       this.t = t;
       retention = new Retention(t);
+    }
+
+    /** The walks for the first file are free, because the later files share them. */
+    private List<Retention.Holder> holders(long inode) {
+      List<Retention.Holder> holders = retention.holders(inode);
+      maxReads = Math.min(maxReads, t.reads().rows() + READS_PER_CALL);
+      return holders;
     }
 
     void planRetired() {
@@ -94,7 +105,7 @@ public final class ReclaimPlanner {
           UsageLedger.cursor(t) == UsageLedger.COUNTED
               ? Table.REWRITTEN_FILES
               : Table.RETIRED_EXTENTS;
-      for (int rows = 0; rows < ROWS_PER_CALL; ) {
+      for (int rows = 0; rows < ROWS_PER_CALL && t.reads().rows() < maxReads; ) {
         FileScan file = scan;
         if (file == null) {
           List<byte[]> next = t.keysFrom(queue.key(), queue.key(nextRewritten), 1);
@@ -121,7 +132,7 @@ public final class ReclaimPlanner {
           || t.isBeingEdited(file.inode)) {
         return 0;
       }
-      List<Retention.Holder> holders = retention.holders(file.inode);
+      List<Retention.Holder> holders = holders(file.inode);
       long[] needed =
           LongStream.concat(
                   Arrays.stream(pinned), holders.stream().mapToLong(Retention.Holder::version))
@@ -186,8 +197,9 @@ public final class ReclaimPlanner {
       InodeCommands purge = new InodeCommands(ContentLogCommand.PurgeFiles::new, purges);
       InodeCommands retire = new InodeCommands(ContentLogCommand.RetireDeleted::new, purges);
       long budget = ROWS_PER_CALL;
+      maxReads = Long.MAX_VALUE;
       for (byte[] key : keys) {
-        if (budget <= 0) {
+        if (budget <= 0 || t.reads().rows() >= maxReads) {
           deletedCursor = key;
           break;
         }
@@ -195,7 +207,7 @@ public final class ReclaimPlanner {
         long[] pinned = pins.versions(inode);
         if (pinned != null && pinned.length == 0 && !t.isMapPinned(inode)) {
           FileMap map = Objects.requireNonNull(t.fileMap(inode));
-          List<Retention.Holder> holders = retention.holders(inode);
+          List<Retention.Holder> holders = holders(inode);
           long rows = Math.clamp(map.totals().extents(), 1, budget);
           if (holders.isEmpty()) {
             purge.add(inode, rows);

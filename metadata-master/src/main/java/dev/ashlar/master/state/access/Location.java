@@ -6,7 +6,9 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -16,7 +18,7 @@ import java.util.stream.Stream;
  * @param gates the distinct modes of the ancestors that not every user may search
  */
 record Location(String path, List<Mode> gates) {
-  private static final Location ROOT = new Location("/", List.of());
+
   private static final int SIGNIFICANT_LENGTH = 2_048;
 
   /** The location of the first name of an inode that has one. */
@@ -26,15 +28,20 @@ record Location(String path, List<Mode> gates) {
       Inodes.requireDepth(t, upwards.size() - 1);
       upwards.add(Inodes.existing(t, upwards.getLast().parent()));
     }
-    Location location = ROOT;
+    String path = "/";
+    Set<Mode> gates = new LinkedHashSet<>();
     for (int i = upwards.size() - 1; i > 0; i--) {
-      location = location.child(t, upwards.get(i).attr(), upwards.get(i - 1).name());
+      Location step =
+          new Location(path, List.of()).child(t, upwards.get(i).attr(), upwards.get(i - 1).name());
+      path = step.path;
+      gates.addAll(step.gates);
     }
-    return location;
+    return new Location(path, List.copyOf(gates));
   }
 
   /** An entry of the directory that is at this location. */
   Location child(Tables t, Attr directory, String name) {
+    t.reads().count(1);
     Mode mode = Mode.of(t, directory);
     return new Location(
         path.length() > SIGNIFICANT_LENGTH ? path : (path.equals("/") ? path : path + "/") + name,

@@ -170,6 +170,7 @@ public final class Permissions {
   }
 
   Location locate(InodeRow directory) {
+    t.reads().requireWithinLimit();
     Location parent = directories.get(directory.parent());
     return directories.computeIfAbsent(
         directory.attr().inode(),

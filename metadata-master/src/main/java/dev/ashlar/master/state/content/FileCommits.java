@@ -7,9 +7,9 @@ import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
-import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -38,7 +38,6 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
 import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,7 +89,7 @@ public final class FileCommits {
           ErrorCode.INVALID,
           "A pack has at most one chunk, each of its files is one range of it, and only the new files have names");
     }
-    return commitPack(m);
+    return commitPack(m, Kind.COMMIT_FILES);
   }
 
   private static boolean isPacked(File file) {
@@ -157,7 +156,7 @@ public final class FileCommits {
   }
 
   /** Commits the chunk of a pack, or refuses the command. Then commits or refuses each file. */
-  public FilesCommitted commitPack(CommitFiles m) {
+  public MasterReply commitPack(CommitFiles m, Kind kind) {
     if (!m.chunks().isEmpty() || m.next().count() != 0) {
       leases.require(m.inode(), m.epoch(), client);
     }
@@ -179,29 +178,42 @@ public final class FileCommits {
       long pack = c.nextInode();
       c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
-    List<PackedOutcome> outcomes = new ArrayList<>();
-    List<Long> modified = new ArrayList<>();
-    int[] reasons = new int[m.files().size()];
-    for (File file : m.files()) {
-      try {
-        Attr attr =
-            switch (file.target()) {
-              case Leased target -> replaceContent(target, file, chunks);
-              case Created target -> create(target, file, chunks);
-              case CommitFiles.Delegated target -> applyDelegated(target, file, chunks);
-            };
-        outcomes.add(new PackedOutcome(attr, null));
-        if (attr != null && file.name() == null) {
-          modified.add(attr.inode());
-        }
-      } catch (Refusal refusal) {
-        reasons[outcomes.size()] = refusal.reply().reasonNumber();
-        outcomes.add(new PackedOutcome(null, refusal.reply().withoutReason()));
-      }
-    }
-    ChangeLog.recordPack(c, client, modified, names.takeChanges());
-    return new FilesCommitted(
-        outcomes, null, spares, c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
+    int slot = m.chunks().isEmpty() ? 0 : m.chunks().getFirst().index();
+    FilesCommitted nothing = new FilesCommitted(List.of(), null, spares);
+    MasterReply reply =
+        new PackSteps(c, names, client)
+            .run(
+                new Continuation.CommitPack(kind, 0, slot, chunks.get(slot), m.files(), nothing),
+                file -> commitPacked(file, chunks));
+    return reply == null ? new MasterReply.Done() : reply;
+  }
+
+  /** Commits the next files of a pack, and returns the reply after the last. */
+  public static @Nullable MasterReply resume(Changes c, Continuation.CommitPack pack) {
+    long client = c.owner().client();
+    DirectoryEntries names = new DirectoryEntries(c, new FileContents(c, new LeaseTable(c)));
+    FileCommits commits = new FileCommits(c, names, client);
+    Map<Integer, ChunkRow> chunks =
+        pack.chunk() == null ? Map.of() : Map.of(pack.slot(), pack.chunk());
+    return new PackSteps(c, names, client)
+        .run(
+            pack,
+            file -> {
+              c.spend(1); // this entry does not list the file
+              // A directory may have been delegated since the first entry.
+              if (file.name() != null && Delegations.coversAny(c, file.name())) {
+                throw new Refusal(ErrorCode.CONFLICT, Delegations.RECALLED.detail());
+              }
+              return commits.commitPacked(file, chunks);
+            });
+  }
+
+  private @Nullable Attr commitPacked(File file, Map<Integer, ChunkRow> chunks) {
+    return switch (file.target()) {
+      case Leased target -> replaceContent(target, file, chunks);
+      case Created target -> create(target, file, chunks);
+      case CommitFiles.Delegated target -> applyDelegated(target, file, chunks);
+    };
   }
 
   /** Refuses before it changes anything, because the other files of the pack go ahead. */

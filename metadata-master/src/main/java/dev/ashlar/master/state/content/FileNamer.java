@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
@@ -75,6 +76,9 @@ public final class FileNamer {
     Inodes.validName(c, name.name());
     name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
     long directory = parents.existing.attr().inode();
+    if (!parents.missing.isEmpty() && c.level() >= FeatureLevel.READ_BUDGET) {
+      new TreeGuard(c).requireDepth(directory, parents.missing.size());
+    }
     EntryRow taken = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
     if (taken != null) {
       requireReplaceable(directory, name, Inodes.existing(c, taken.inode()).attr());

@@ -21,6 +21,7 @@ import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.ExtentCommand.Move;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -37,6 +38,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Points extents at a copy of their bytes. It follows the references of the source chunk, so clones
  * stay shared, holes stay holes, and a range that was overwritten meanwhile is left alone.
+ *
+ * <p>The masters cannot verify a copy. A client therefore moves only bytes that it could overwrite,
+ * and that no snapshot, clone or earlier version shares.
  */
 public final class Relocation {
   private static final int PAGE = 1_024;
@@ -183,6 +187,7 @@ public final class Relocation {
           return false;
         }
         cursor = Keys.next(reference.key());
+        c.spendReads();
       }
       if (page.size() < limit) {
         return true;
@@ -212,15 +217,27 @@ public final class Relocation {
         overlapping.add(move);
       }
     }
-    if (overlapping.isEmpty() || c.isMapPinned(inode)) {
+    ExtentTable table = new ExtentTable(c, inode);
+    ExtentRow extent =
+        overlapping.isEmpty() || c.isMapPinned(inode)
+            ? null
+            : Objects.requireNonNull(
+                table.find(Keys.number(reference.key(), 2), Keys.number(reference.key(), 3)));
+    if (extent == null || (c.lacksRole(IdentityRole.MASTER) && isShared(inode, extent))) {
       c.spend(1);
       return true;
     }
     c.spend(overlapping.size());
-    ExtentTable table = new ExtentTable(c, inode);
-    ExtentRow extent = table.find(Keys.number(reference.key(), 2), Keys.number(reference.key(), 3));
-    repoint(table, Objects.requireNonNull(extent), overlapping);
+    repoint(table, extent, overlapping);
     return whole;
+  }
+
+  /** Whether anything but the present version of one file may read an extent. */
+  private boolean isShared(long inode, ExtentRow extent) {
+    return !extent.isCurrent()
+        || c.inode(inode) == null
+        || c.entryOf(extent).cloned()
+        || extent.born() <= c.newestFrozenVersion(inode);
   }
 
   /** Moves by the end of their source range, without those that another one contains. */

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
-import dev.ashlar.protocol.message.PosixReply;
 import java.util.List;
 import java.util.Objects;
 
@@ -35,10 +34,9 @@ record ExtentCommits(Changes c, FileCommits commits) {
   MasterReply commit(PosixCommand.CommitSmallFiles m) {
     PosixCommands.requireExtents(c);
     List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
-    FilesCommitted done =
-        commits.commitPack(
-            new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()));
-    return new PosixReply.SmallFilesCommitted(done.outcomes(), done.next());
+    return commits.commitPack(
+        new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),
+        Kind.SMALL_FILE);
   }
 
   /** An empty file gets an edit too, because this command refuses it. */

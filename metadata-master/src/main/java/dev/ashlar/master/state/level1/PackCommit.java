@@ -9,6 +9,7 @@ import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.PackedFile;
 import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
@@ -35,6 +37,10 @@ import org.jspecify.annotations.Nullable;
  * The pack is accepted or refused as a whole; then each file is created or refused atomically.
  */
 final class PackCommit {
+  /** After CONFLICT, a client writes the file by itself. */
+  private static final ErrorReply BEYOND_BUDGET =
+      new ErrorReply(ErrorCode.CONFLICT, "The pack has too many files in deep directories");
+
   private final Changes c;
   private final LeaseTable leases;
   private final FileContents contents;
@@ -66,7 +72,15 @@ final class PackCommit {
     Target target = m.inode() == 0 ? new Target(null, 0, null) : begin(client, m, next);
     List<PackedOutcome> outcomes = new ArrayList<>();
     for (PackedFile file : m.files()) {
-      outcomes.add(outcome(file, target));
+      if (c.level() < FeatureLevel.READ_BUDGET) {
+        outcomes.add(outcome(file, target));
+      } else if (c.budget() > 0) {
+        outcomes.add(outcome(file, target));
+        ChangeLog.recordPack(c, client, List.of(), names.takeChanges());
+        c.spendReads();
+      } else {
+        outcomes.add(new PackedOutcome(null, BEYOND_BUDGET));
+      }
     }
     if (target.pack != null) {
       target.pack.finish(m.moves());

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -125,7 +126,7 @@ public final class Namespace {
       throw new Refusal(
           ErrorCode.NOT_DIRECTORY, Inodes.path(c, r.parent(), r.name()) + ": not a directory");
     }
-    requireEmpty(entry.inode());
+    requireRemovable(entry.inode());
     names.remove(r.parent(), r.name(), entry);
     return new Done();
   }
@@ -186,7 +187,7 @@ public final class Namespace {
               + ": is a directory, so a file cannot take its place");
     }
     if (onto) {
-      requireEmpty(target.inode());
+      requireRemovable(target.inode());
     }
   }
 
@@ -197,8 +198,9 @@ public final class Namespace {
     }
   }
 
-  private void requireEmpty(long directory) {
-    if (Inodes.directory(c, directory).attr().size() != 0) {
+  private void requireRemovable(long directory) {
+    Attr attr = Inodes.directory(c, directory).attr();
+    if (attr.size() != 0) {
       throw new Refusal(ErrorCode.NOT_EMPTY, Inodes.path(c, directory) + ": directory not empty");
     }
     if (SnapshotRow.anyOf(c, directory)) {
@@ -207,6 +209,7 @@ public final class Namespace {
           Inodes.path(c, directory)
               + ": the directory has snapshots; remove them first with 'ashlar snapshot rm'");
     }
+    DirectorySettings.of(c, attr).requireRemovable(c);
   }
 
   private EntryRow requireEntry(long parent, String name) {

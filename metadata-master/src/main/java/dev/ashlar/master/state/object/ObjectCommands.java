@@ -6,9 +6,9 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -142,9 +142,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   private boolean isRemovable(long directory) {
     Attr attr = Inodes.directory(c, directory).attr();
     return attr.size() == 0
-        && attr.policy().isEmpty()
         && !SnapshotRow.anyOf(c, directory)
-        && c.bytes(Table.QUOTAS.key(directory)) == null
-        && c.keys(Table.SCHEDULES.key(directory), 1).isEmpty();
+        && !DirectorySettings.of(c, attr).any();
   }
 }

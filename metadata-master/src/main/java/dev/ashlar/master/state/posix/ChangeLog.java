@@ -15,7 +15,9 @@ import dev.ashlar.protocol.message.PosixRequest.ReadChanges;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -123,8 +125,12 @@ public final class ChangeLog {
       return;
     }
     long next = head.next;
+    Map<Long, InodeRow> directories = new HashMap<>();
     for (EntryChange change : changes.get()) {
-      byte[] row = RecordCodec.encode(locate(c, client, change));
+      if (next - head.next > CAPACITY_BYTES && c.level() >= FeatureLevel.READ_BUDGET) {
+        break; // every reader gets a gap
+      }
+      byte[] row = RecordCodec.encode(locate(c, client, change, directories));
       c.put(Table.CHANGE_LOG.key(next), row);
       next += row.length;
     }
@@ -163,13 +169,15 @@ public final class ChangeLog {
         : Inodes.existing(c.level() < FeatureLevel.OBJECT_EVENTS ? c : c.stored(), directory);
   }
 
-  private static Row locate(Changes c, long client, EntryChange change) {
+  private static Row locate(
+      Changes c, long client, EntryChange change, Map<Long, InodeRow> directories) {
     List<Long> ancestors = new ArrayList<>();
     List<String> names = new ArrayList<>(List.of(change.name()));
     long directory = change.parent();
     while (directory != 0 && ancestors.size() < MAX_DEPTH) {
       ancestors.add(directory);
-      InodeRow row = presentOrRemoved(c, directory);
+      c.reads().count(1);
+      InodeRow row = directories.computeIfAbsent(directory, inode -> presentOrRemoved(c, inode));
       directory = row.parent();
       if (directory != 0) {
         names.add(row.name());

@@ -26,9 +26,12 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public record CommandTargets(
     Tables t, List<Long> directories, List<Long> inodes, List<Long> subtrees) {
+  CommandTargets(Tables t) {
+    this(t, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+  }
+
   static CommandTargets of(Tables t, Command command) {
-    CommandTargets targets =
-        new CommandTargets(t, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    CommandTargets targets = new CommandTargets(t);
     Footprints.of(command).delegations().accept(targets);
     return targets;
   }

@@ -90,6 +90,13 @@ public final class Delegations {
     return firstEndingAfter(t, inode).filter(row -> row.covers(inode));
   }
 
+  /** Whether a delegation includes one of the directories of a name. */
+  public static boolean coversAny(Tables t, CommitFiles.Name name) {
+    CommandTargets targets = new CommandTargets(t);
+    targets.name(name);
+    return targets.directories().stream().anyMatch(inode -> covering(t, inode).isPresent());
+  }
+
   /** Whether a delegation may yet create an inode with this number. */
   public static boolean isUnused(Tables t, long inode) {
     return firstEndingAfter(t, inode).filter(row -> inode >= row.next).isPresent();

@@ -16,8 +16,12 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply.Totals;
+import dev.ashlar.protocol.security.IdentityRole;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -66,8 +70,12 @@ public final class Changes extends Tables {
   private int level;
   private boolean accepted;
   private @Nullable Caller caller;
+  private @Nullable IdentityRole role;
   private int spillAt = MAX_HELD_CHUNKS;
   private int budget;
+  private int spentReads;
+  private final Set<Long> changedDirectories = new HashSet<>();
+  private final Deque<Long> unchargedDirectories = new ArrayDeque<>();
   private Continuation.Owner owner = Continuation.Owner.NONE;
   private boolean unfinished;
 
@@ -77,14 +85,15 @@ public final class Changes extends Tables {
   private record Undo(byte[] key, byte @Nullable [] value) {}
 
   public Changes(WriteTxn txn, long timeNs, int budget, Function<Changes, OldRows> oldRows) {
-    super(txn, false);
-    stored = new Tables(txn);
+    super(txn, false, new ReadMeter());
+    stored = new Tables(txn, true, reads());
     writer = new CopyOnWrite(txn, Tables.plain(txn));
     this.oldRows = oldRows;
     this.budget = budget;
     this.txn = txn;
     before = header();
     level = before.level();
+    reads().limitTo(budget, level);
     nowNs = Math.max(before.row().timeNs(), timeNs);
     cluster = ClusterRows.time(before.row(), nowNs);
   }
@@ -97,6 +106,12 @@ public final class Changes extends Tables {
   /** By directory, what this command has been allowed to add under quotas so far. */
   public Map<Long, Totals> reserved() {
     return reserved;
+  }
+
+  /** At least the highest version of a file that a snapshot has; -1 if none has the file. */
+  public long newestFrozenVersion(long inode) {
+    InodeRow row = writer.newestFrozen(inode);
+    return row == null ? -1 : row.attr().version();
   }
 
   public OldRows oldRows() {
@@ -113,8 +128,14 @@ public final class Changes extends Tables {
     return caller;
   }
 
-  public void caller(@Nullable Caller sender) {
+  public void caller(@Nullable Caller sender, @Nullable IdentityRole itsRole) {
     caller = sender;
+    role = itsRole;
+  }
+
+  /** Whether a guard of level 5 that only this role passes applies to the sender. */
+  public boolean lacksRole(IdentityRole needed) {
+    return level >= FeatureLevel.GUARDS && caller != null && role != needed;
   }
 
   /**
@@ -131,6 +152,28 @@ public final class Changes extends Tables {
 
   public void spend(int units) {
     budget -= isBounded() ? units : 0;
+  }
+
+  /**
+   * Charges the budget with the rows that walks have read, and with those that {@link #flush} will
+   * update above the changed inodes. Commands call this between their items.
+   */
+  public void spendReads() {
+    if (level < FeatureLevel.READ_BUDGET) {
+      return;
+    }
+    while (budget > unspentReads() && !unchargedDirectories.isEmpty()) {
+      for (InodeRow at = inode(unchargedDirectories.pop()); at != null; at = inode(at.parent())) {
+        reads().count(3);
+      }
+    }
+    int units = unspentReads();
+    spentReads += units;
+    spend(units);
+  }
+
+  private int unspentReads() {
+    return (int) (reads().rows() / ReadMeter.ROWS_PER_UNIT) - spentReads;
   }
 
   /** The command that this entry works for. */
@@ -154,9 +197,10 @@ public final class Changes extends Tables {
   }
 
   private void store(Continuation.Owner under, Continuation continuation) {
+    Caller sender = role == IdentityRole.MASTER && level >= FeatureLevel.GUARDS ? null : caller;
     insert(
         Table.CONTINUATIONS.key(under.client(), under.seq(), nextEpoch()),
-        new Continuation.Row(continuation, caller));
+        new Continuation.Row(continuation, sender));
   }
 
   /** Whether {@link #continueLater} was called. */
@@ -533,6 +577,9 @@ public final class Changes extends Tables {
 
   public void putInode(InodeRow row) {
     inodes.put(row.attr().inode(), Optional.of(row));
+    if (row.parent() != 0 && changedDirectories.add(row.parent())) {
+      unchargedDirectories.push(row.parent());
+    }
   }
 
   public void removeInode(long inode) {

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -28,7 +29,7 @@ public sealed interface Continuation {
     }
   }
 
-  /** A continuation and the sender of its command. */
+  /** A continuation and the sender of its command, unless that is a master. */
   record Row(Continuation continuation, @Nullable Caller caller) {}
 
   /** The command behind a {@link ContentChange}, which decides its checks and its reply. */
@@ -127,4 +128,21 @@ public sealed interface Continuation {
   /** Releases the chunks of an ended backup pin. */
   @Tag(8)
   record SweepPin(long id) implements Continuation {}
+
+  /**
+   * Commits the files of a pack.
+   *
+   * @param kind COMMIT_FILES or SMALL_FILE
+   * @param holder the hidden file that keeps the chunk alive; 0 in the first entry
+   * @param files those that have no outcome in {@code done} yet
+   */
+  @Tag(9)
+  record CommitPack(
+      Kind kind,
+      long holder,
+      int slot,
+      Rows.@Nullable ChunkRow chunk,
+      List<CommitFiles.File> files,
+      ExtentReply.FilesCommitted done)
+      implements Continuation {}
 }

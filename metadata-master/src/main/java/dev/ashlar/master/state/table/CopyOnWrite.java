@@ -69,6 +69,14 @@ final class CopyOnWrite {
     }
   }
 
+  /** The row of an inode at the time of the newest snapshot, if any snapshot may have it. */
+  @Nullable InodeRow newestFrozen(long inode) {
+    SnapshotRow snapshot = newest();
+    return snapshot == null || inode >= snapshot.nextInode() || !isCovered(inode, 0)
+        ? null
+        : Tables.plain(new FrozenTxn(txn, snapshot.id())).inode(inode);
+  }
+
   private @Nullable SnapshotRow newest() {
     if (!loaded) {
       newest = SnapshotRow.newestBefore(stored, Long.MAX_VALUE);

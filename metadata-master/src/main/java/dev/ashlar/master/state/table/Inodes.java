@@ -32,8 +32,10 @@ public final class Inodes {
 
   /**
    * Ends a walk towards the root that has passed {@code levels} directories, if that is too many.
+   * Counts the step.
    */
   public static void requireDepth(Tables t, int levels) {
+    t.reads().count(1);
     if (levels > MAX_DEPTH && t.level() >= FeatureLevel.STEPWISE) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
@@ -168,6 +170,7 @@ public final class Inodes {
       if (row.parent() == 0) {
         return t.keys(Table.HOLDS.key(i), 1).isEmpty() ? "(staged)" : "(unlinked, still open)";
       }
+      t.reads().count(1);
       names.push(row.name());
       if (names.size() > SHOWN_NAMES) {
         return "..." + "/" + String.join("/", names);

@@ -160,6 +160,10 @@ public final class RowHistory {
   public static boolean sweep(Changes c, long deleted) {
     SnapshotRow previous = SnapshotRow.newestBefore(c, deleted);
     Map<Long, Boolean> needed = new HashMap<>();
+    List<Subtree> older =
+        SnapshotRow.before(c, deleted, EXAMINED_SNAPSHOTS + 1).stream()
+            .map(row -> c.subtree(row, row.directory()))
+            .toList();
     return c.forEachKey(
         Table.HISTORY_INDEX.key(deleted),
         indexKey -> {
@@ -168,7 +172,7 @@ public final class RowHistory {
               && Keys.number(key, 0) < previous.nextInode()
               && (!Table.ENTRIES.has(key)
                   || needed.computeIfAbsent(
-                      Keys.number(key, 0), directory -> mayContain(c, deleted, directory)))) {
+                      Keys.number(key, 0), directory -> mayContain(c, older, directory)))) {
             Saved seen = Objects.requireNonNull(seenBy(c, key, previous.id()));
             if (seen.snapshot == deleted) {
               save(c::put, key, previous.id(), seen.value);
@@ -176,14 +180,14 @@ public final class RowHistory {
           }
           c.delete(key(key, deleted));
           c.delete(indexKey);
+          c.spendReads();
         });
   }
 
-  /** Whether a snapshot before this one may have a directory. Its names are what keeps growing. */
-  private static boolean mayContain(Tables t, long snapshot, long directory) {
-    List<SnapshotRow> older = SnapshotRow.before(t, snapshot, EXAMINED_SNAPSHOTS + 1);
+  /** Whether an older snapshot may have a directory. Its names are what keeps growing. */
+  private static boolean mayContain(Tables t, List<Subtree> older, long directory) {
     return older.size() > EXAMINED_SNAPSHOTS
         || older.stream()
-            .anyMatch(row -> t.subtree(row, row.directory()).containsDirectory(directory));
+            .anyMatch(tree -> t.reads().isExhausted() || tree.containsDirectory(directory));
   }
 }

@@ -32,17 +32,20 @@ final class SnapshotView implements ReadTxn {
   private record Frozen(SnapshotRow snapshot, Subtree tree) {}
 
   private final ReadTxn live;
+  private final ReadMeter reads;
   private @Nullable Map<Integer, Optional<Frozen>> bySlot;
 
-  SnapshotView(ReadTxn live) {
+  SnapshotView(ReadTxn live, ReadMeter reads) {
     this.live = live;
+    this.reads = reads;
   }
 
   /** See {@link Tables#subtree}. */
-  Subtree subtree(@Nullable SnapshotRow snapshot, long top) {
+  Subtree subtree(@Nullable SnapshotRow snapshot, long top, ReadMeter meter) {
     return snapshot == null
-        ? new Subtree(Tables.plain(live), top, 0)
-        : new Subtree(Tables.plain(new FrozenTxn(live, snapshot.id())), top, snapshot.slot());
+        ? new Subtree(Tables.plain(live), top, 0, meter)
+        : new Subtree(
+            Tables.plain(new FrozenTxn(live, snapshot.id())), top, snapshot.slot(), meter);
   }
 
   List<RowHistory.Saved> saved(byte[] from, byte[] toExclusive, int limit) {
@@ -58,7 +61,7 @@ final class SnapshotView implements ReadTxn {
             slot,
             _ ->
                 Optional.ofNullable(SnapshotRow.bySlot(Tables.plain(live), slot))
-                    .map(row -> new Frozen(row, subtree(row, row.directory()))))
+                    .map(row -> new Frozen(row, subtree(row, row.directory(), reads))))
         .orElse(null);
   }
 

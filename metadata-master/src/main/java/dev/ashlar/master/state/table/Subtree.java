@@ -24,16 +24,20 @@ public final class Subtree {
   /** A name of an inode. */
   public record Name(long parent, String name) {}
 
+  private static final int LINKS_PER_PAGE = 256;
+
   private final Tables t;
   private final long top;
   private final int slot;
+  private final ReadMeter reads;
   private final Map<Long, Boolean> directories = new HashMap<>();
 
   /**
    * @param t the tables in the wanted state
    */
-  Subtree(Tables t, long top, int slot) {
+  Subtree(Tables t, long top, int slot, ReadMeter reads) {
     this.t = t;
+    this.reads = reads;
     this.top = top;
     this.slot = slot;
     directories.put(top, true);
@@ -89,11 +93,19 @@ public final class Subtree {
     if (row.attr().isDirectory() || row.attr().links() < 2) {
       return null;
     }
-    return t.keys(Table.LINKS.key(inode), Integer.MAX_VALUE).stream()
-        .map(key -> new Name(Keys.number(key, 1), Keys.name(key, 2)))
-        .filter(name -> isName(name.parent, name.name, inode))
-        .findFirst()
-        .orElse(null);
+    byte[] links = Table.LINKS.key(inode);
+    List<byte[]> page = t.keys(links, LINKS_PER_PAGE);
+    while (!page.isEmpty()) {
+      for (byte[] key : page) {
+        reads.count(1);
+        reads.requireWithinLimit();
+        if (isName(Keys.number(key, 1), Keys.name(key, 2), inode)) {
+          return new Name(Keys.number(key, 1), Keys.name(key, 2));
+        }
+      }
+      page = t.keysFrom(links, Keys.next(page.getLast()), LINKS_PER_PAGE);
+    }
+    return null;
   }
 
   private boolean isName(long parent, String name, long inode) {
@@ -110,6 +122,8 @@ public final class Subtree {
     long at = directory;
     while (directories.putIfAbsent(at, false) == null) { // which also ends a cycle
       visited.add(at);
+      reads.count(slot == 0 ? 2 : 4); // an inode and its entry, and their saved values
+
       InodeRow row = t.inode(at);
       if (row != null && leadsTo(row.parent(), row.name(), at)) {
         at = row.parent();

@@ -33,20 +33,27 @@ public class Tables {
 
   private final ReadTxn txn;
   private final SnapshotView view;
+  private final ReadMeter reads;
 
   /** Shows the snapshots too; see {@link SnapshotView}. */
   public Tables(ReadTxn txn) {
-    this(txn, true);
+    this(txn, true, new ReadMeter());
   }
 
-  Tables(ReadTxn txn, boolean withSnapshots) {
-    view = new SnapshotView(txn);
+  Tables(ReadTxn txn, boolean withSnapshots, ReadMeter reads) {
+    this.reads = reads;
+    view = new SnapshotView(txn, reads);
     this.txn = withSnapshots ? view : txn;
   }
 
   /** Shows only the rows of the transaction. */
   static Tables plain(ReadTxn txn) {
-    return new Tables(txn, false);
+    return new Tables(txn, false, new ReadMeter());
+  }
+
+  /** The rows that walks of the tree have read through this object. */
+  public final ReadMeter reads() {
+    return reads;
   }
 
   /**
@@ -56,7 +63,12 @@ public class Tables {
    * @param top the directory's own inode number
    */
   public final Subtree subtree(@Nullable SnapshotRow snapshot, long top) {
-    return view.subtree(snapshot, top);
+    return view.subtree(snapshot, top, reads);
+  }
+
+  /** The live tree below a directory, whose walks count on another meter. */
+  public final Subtree subtree(long top, ReadMeter meter) {
+    return view.subtree(null, top, meter);
   }
 
   /** Up to {@code limit} inodes with rows in the {@link RowHistory}, from one on. */

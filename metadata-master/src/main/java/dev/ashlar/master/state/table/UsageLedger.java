@@ -120,7 +120,8 @@ public final class UsageLedger {
         changes.stream()
             .filter(change -> change.isDirectory() && change.oldParent() != change.newParent())
             .toList();
-    for (Change directory : moved) {
+    // In this order, each walk within a chain of new or pruned directories ends after one step.
+    for (Change directory : moved.reversed()) {
       add(directory.oldParent(), withItself(directory.inode, cursor).negated(), 0);
       parents.put(directory.inode, 0L);
     }
@@ -137,7 +138,7 @@ public final class UsageLedger {
       }
     }
     byParent.forEach((parent, totals) -> add(parent, totals, 0));
-    for (Change directory : moved) {
+    for (Change directory : moved.reversed()) {
       parents.put(directory.inode, directory.newParent());
       add(
           directory.newParent(),

@@ -90,6 +90,7 @@ public final class Quotas {
     SequencedMap<Long, Row> quotas = new LinkedHashMap<>();
     if (directory != 0 && any(t) && !isVolumeDirectory(t, directory)) {
       for (InodeRow at = t.inode(directory); at != null; at = t.inode(at.parent())) {
+        t.reads().count(2);
         Row quota = t.get(Row.class, Table.QUOTAS.key(at.attr().inode()));
         if (quota != null) {
           quotas.put(at.attr().inode(), quota);

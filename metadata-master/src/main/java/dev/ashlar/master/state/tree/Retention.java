@@ -65,7 +65,10 @@ public final class Retention {
       if (value != null) {
         InodeRow row = Encoding.decode(InodeRow.class, value);
         snapshots().subMap(previous, false, saved.snapshot(), true).reversed().values().stream()
-            .filter(entry -> entry.tree.nameOf(inode, row) != null)
+            .filter(entry -> {
+              t.reads().count(1);
+              return entry.tree.nameOf(inode, row) != null;
+            })
             .findFirst()
             .ifPresent(entry ->
                 byVersion.putFirst(

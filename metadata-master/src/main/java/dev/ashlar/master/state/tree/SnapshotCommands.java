@@ -1,7 +1,6 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows;
@@ -91,13 +90,13 @@ public final class SnapshotCommands {
           Inodes.path(c, m.directory())
               + ": another command has removed the snapshot that this one replaces");
     }
-    List<Journals.JournalRow> journals = SnapshotFence.journalsBelow(c, m.directory());
-    if (!journals.isEmpty()) {
-      SnapshotFence.raise(c, m.directory()); // not a refusal, which would undo this
+    SnapshotFence.Obstacles obstacles = SnapshotFence.obstacles(c, m.directory());
+    if (!obstacles.journals().isEmpty()) {
+      SnapshotFence.raise(c, obstacles.fenced()); // not a refusal, which would undo this
       return new ErrorReply(
           ErrorCode.RETRY,
           "The snapshot waits for the journal of inode "
-              + journals.getFirst().inode()
+              + obstacles.journals().getFirst().inode()
               + "; see 'ashlar journal list'");
     }
     SnapshotFence.lower(c, m.directory());

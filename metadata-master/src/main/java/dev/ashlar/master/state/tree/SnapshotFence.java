@@ -4,9 +4,13 @@ import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ReadMeter;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.message.Attr;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
@@ -20,6 +24,8 @@ import org.jspecify.annotations.NullMarked;
 public final class SnapshotFence {
   /** Each retry of the command renews this. */
   private static final long DURATION_NS = 5_000_000_000L;
+
+  private static final int PAGE = 1_024;
 
   record Row(long untilNs) {}
 
@@ -41,19 +47,48 @@ public final class SnapshotFence {
       if (fence.row().untilNs < c.nowNs()) {
         c.delete(fence.key());
       } else {
-        covered = covered || c.subtree(null, Keys.number(fence.key(), 0)).contains(inode);
+        covered =
+            covered
+                || c.budget() == 0
+                || mayContain(c.subtree(null, Keys.number(fence.key(), 0)), inode);
+        c.spendReads();
       }
     }
     return covered;
   }
 
-  /** The open journals of the files below a directory. */
-  public static List<Journals.JournalRow> journalsBelow(Tables t, long directory) {
-    Subtree tree = t.subtree(null, directory);
-    return t.keys(Table.OPEN_JOURNALS.key(), Integer.MAX_VALUE).stream()
-        .map(key -> Keys.number(key, 0))
-        .filter(tree::contains)
-        .map(inode -> Objects.requireNonNull(Journals.openOf(t, inode)))
-        .toList();
+  private static boolean mayContain(Subtree tree, long inode) {
+    try {
+      return tree.contains(inode);
+    } catch (Refusal tooManyNames) {
+      return true;
+    }
+  }
+
+  /**
+   * The open journals that a snapshot waits for.
+   *
+   * @param fenced the directory of the snapshot; or the root, if the journals were too many or too
+   *     deep to tell which are below it
+   */
+  public record Obstacles(List<Journals.JournalRow> journals, long fenced) {}
+
+  public static Obstacles obstacles(Tables t, long directory) {
+    ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, t.level());
+    Subtree tree = t.subtree(directory, meter);
+    List<Journals.JournalRow> journals = new ArrayList<>();
+    byte[] all = Table.OPEN_JOURNALS.key();
+    List<byte[]> page = t.keys(all, PAGE);
+    while (!page.isEmpty() && journals.size() < PAGE) {
+      for (byte[] key : page) {
+        long inode = Keys.number(key, 0);
+        meter.count(3);
+        if (meter.isExhausted() || mayContain(tree, inode)) {
+          journals.add(Objects.requireNonNull(Journals.openOf(t, inode)));
+        }
+      }
+      page = t.keysFrom(all, Keys.next(page.getLast()), PAGE);
+    }
+    return new Obstacles(journals, meter.isExhausted() ? Attr.ROOT : directory);
   }
 }

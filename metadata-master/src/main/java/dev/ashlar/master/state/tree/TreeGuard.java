@@ -107,6 +107,7 @@ public final class TreeGuard {
   public void requireDepth(long parent, int added) {
     int levels = added;
     for (InodeRow at = c.inode(parent); at != null && at.parent() != 0; at = c.inode(at.parent())) {
+      c.reads().count(1);
       if (++levels > Inodes.MAX_DEPTH) {
         throw new Refusal(
             ErrorCode.TOO_LARGE,

@@ -1,0 +1,83 @@
+package dev.ashlar.master.state.content;
+
+import dev.ashlar.master.state.extent.ChunkHolder;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.posix.ChangeLog;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles.File;
+import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
+import dev.ashlar.protocol.message.PosixReply;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Commits the files of a pack in order. Each walks the tree, so those beyond the budget follow
+ * later.
+ */
+record PackSteps(Changes c, DirectoryEntries names, long client) {
+  /** Commits one file, or refuses it without a change. */
+  interface FileCommit {
+    @Nullable Attr apply(File file);
+  }
+
+  /** Returns the reply, or null if a continuation has the rest. */
+  @Nullable MasterReply run(Continuation.CommitPack pack, FileCommit commit) {
+    boolean stepwise = c.level() >= FeatureLevel.READ_BUDGET;
+    List<PackedOutcome> outcomes = new ArrayList<>(pack.done().outcomes());
+    int[] reasons = Arrays.copyOf(pack.done().reasons(), outcomes.size() + pack.files().size());
+    List<Long> modified = new ArrayList<>();
+    for (int i = 0; i < pack.files().size(); i++) {
+      if (stepwise && i > 0 && c.budget() == 0) {
+        suspend(pack, i, new FilesCommitted(outcomes, null, pack.done().next(), reasons));
+        return null;
+      }
+      File file = pack.files().get(i);
+      try {
+        Attr attr = commit.apply(file);
+        outcomes.add(new PackedOutcome(attr, null));
+        if (attr != null && file.name() == null) {
+          modified.add(attr.inode());
+        }
+      } catch (Refusal refusal) {
+        reasons[outcomes.size()] = refusal.reply().reasonNumber();
+        outcomes.add(new PackedOutcome(null, refusal.reply().withoutReason()));
+      }
+      if (stepwise || i == pack.files().size() - 1) {
+        ChangeLog.recordPack(c, client, modified, names.takeChanges());
+        modified.clear();
+        c.spendReads();
+      }
+    }
+    if (pack.holder() != 0) {
+      c.delete(Table.PINNED_MAPS.key(pack.holder(), 0));
+    }
+    return pack.kind() == Continuation.Kind.SMALL_FILE
+        ? new PosixReply.SmallFilesCommitted(outcomes, pack.done().next())
+        : new FilesCommitted(
+            outcomes,
+            null,
+            pack.done().next(),
+            c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
+  }
+
+  private void suspend(Continuation.CommitPack pack, int next, FilesCommitted done) {
+    long holder = pack.holder();
+    if (holder == 0 && pack.chunk() != null) {
+      holder = ChunkHolder.create(c);
+      ChunkHolder.add(c, holder, pack.slot(), pack.chunk());
+      c.put(Table.PINNED_MAPS.key(holder, 0), new byte[0]);
+    }
+    List<File> rest = pack.files().subList(next, pack.files().size());
+    c.continueLater(
+        new Continuation.CommitPack(pack.kind(), holder, pack.slot(), pack.chunk(), rest, done));
+  }
+}

@@ -1,0 +1,47 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+
+/**
+ * Counts the rows that walks of the tree read. Each walk reports a fixed figure per directory. The
+ * store's own count would change with every optimisation, and masters of two versions must stop at
+ * the same item.
+ */
+public final class ReadMeter {
+  /** As much work as one unit of {@link Changes#budget}. */
+  static final int ROWS_PER_UNIT = 32;
+
+  /** Bounds a single item, which later entries cannot continue. */
+  public static final int MAX_ROWS_PER_UNIT = 8 * ROWS_PER_UNIT;
+
+  private long limit = Long.MAX_VALUE;
+  private long rows;
+
+  /** Sets the limit for an entry with this budget. Earlier levels replay without one. */
+  public ReadMeter limitTo(int budget, int level) {
+    limit = level < FeatureLevel.READ_BUDGET ? Long.MAX_VALUE : (long) MAX_ROWS_PER_UNIT * budget;
+    return this;
+  }
+
+  public void count(int more) {
+    rows += more;
+  }
+
+  public long rows() {
+    return rows;
+  }
+
+  public boolean isExhausted() {
+    return rows > limit;
+  }
+
+  /** For checks that walk upwards from each name of a file. */
+  public void requireWithinLimit() {
+    if (isExhausted()) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The file has too many names in deep directories to check them all: remove some");
+    }
+  }
+}
