@@ -2,7 +2,6 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.Attr;
@@ -24,7 +23,7 @@ class BackupPinsTest {
 
   @BeforeEach
   void upgrade() {
-    x.upgradeToSteps(Changes.ENTRY_BUDGET);
+    x.upgrade();
   }
 
   @Test

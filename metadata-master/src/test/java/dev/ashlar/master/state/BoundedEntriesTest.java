@@ -156,7 +156,7 @@ final class BoundedEntriesTest {
     Caller user = Caller.of(PeerIdentity.of("user", IdentityRole.CLIENT).withUser(7, 7));
     try (WriteTxn txn = w.store.write()) {
       Changes c = w.state.begin(txn, w.nowNs);
-      c.caller(user);
+      c.caller(user, IdentityRole.CLIENT);
       assertFalse(Permissions.relocatable(c).test(inode));
     }
   }

@@ -16,8 +16,9 @@ class BreakLeaseTest {
   @Test
   void fencesTheHolderAndAdmitsAnotherWriter() {
     Command command = new Command.BreakLease(inode, "", new byte[0]);
-    World.refused(ErrorCode.UNSUPPORTED_VERSION, w.ask(command));
-    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.STEPWISE));
+    World old = new World(new MemoryStore(), "mirror-2", FeatureLevel.JOURNAL).withGroup();
+    World.refused(ErrorCode.UNSUPPORTED_VERSION, old.ask(command));
+
     World.done(w.ask(command));
     World.refused(ErrorCode.LEASE_LOST, w.commit(file, 0, false));
     World.opened(w.ask(new Command.AcquireLease(inode)));
@@ -25,7 +26,7 @@ class BreakLeaseTest {
 
   @Test
   void sparesAWriterWhoseAttributeDiffers() {
-    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.STEPWISE));
+
     World.done(w.ask(new Command.SetXattr(inode, "user.w", new byte[] {1}, false, false)));
     World.refused(
         ErrorCode.CONFLICT, w.ask(new Command.BreakLease(inode, "user.w", new byte[] {2})));

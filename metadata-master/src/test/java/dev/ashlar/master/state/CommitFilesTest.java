@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -54,7 +55,8 @@ final class CommitFilesTest {
   }
 
   private void upgrade(Route route) {
-    x.upgradeToSteps(route == Route.STAGED_IN_STEPS ? 2 : Changes.ENTRY_BUDGET);
+    x.upgrade();
+    w.state = new MetadataState(route == Route.STAGED_IN_STEPS ? 2 : Changes.ENTRY_BUDGET);
   }
 
   private static Name name(String path, Condition condition, Xattr... xattrs) {
@@ -239,7 +241,7 @@ final class CommitFilesTest {
 
   @Test
   void olderLevelsRefuseIt() {
-    x.upgrade();
+    w.raiseLevel(FeatureLevel.EXTENTS);
     assertEquals(ErrorCode.UNSUPPORTED_VERSION, put(Route.PACK, name("f", Condition.ANY)));
   }
 }

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.store.MemoryStore;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -37,7 +36,7 @@ final class DelegationsTest {
 
   @BeforeEach
   void delegate() {
-    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST));
+
     send(HOLDER, new Command.OpenSession("holder"));
     send(OTHER, new Command.OpenSession("other"));
     hold =

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Policy;
@@ -95,8 +94,7 @@ final class DiskRecord {
   /** What the masks promise must truly be there. */
   void checkBlocks(ReadTxn txn) {
     Tables t = new Tables(txn);
-    for (Found<ChunkRow> f : t.all(ChunkRow.class, Table.CHUNKS.key())) {
-      ChunkRow row = Chunks.current(f.row(), t.groupOf(f.row()));
+    for (ChunkRow row : Invariants.committedChunks(t)) {
       GroupRow g = t.groupOf(row);
       for (int i = 0; i < policy.width(); i++) {
         if (Chunks.has(Chunks.stored(row, policy) & ~row.missing(), i)) {

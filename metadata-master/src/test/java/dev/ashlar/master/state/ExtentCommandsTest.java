@@ -17,6 +17,7 @@ import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.StoreException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -149,7 +150,8 @@ final class ExtentCommandsTest {
 
   @Test
   void partsBecomeVisibleTogetherAndTheCommitStagesTheNextChunk() {
-    x.upgrade();
+    w.raiseLevel(FeatureLevel.EXTENTS); // later levels commit parts in steps
+
     long[] units = x.units(2);
     World.done(
         w.ask(

@@ -118,7 +118,7 @@ final class ExtentHistoryTest {
   void recordedEntriesGiveTheirRecordedResults(int level) throws Exception {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
-      RecordedLog.replay(level, new MetadataState(BUDGET), txn);
+      RecordedLog.replay(Integer.toString(level), new MetadataState(BUDGET), txn);
     }
   }
 

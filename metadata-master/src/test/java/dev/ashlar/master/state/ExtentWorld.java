@@ -55,7 +55,7 @@ final class ExtentWorld implements AutoCloseable {
   private long lastUnit;
 
   ExtentWorld(KeyValueStore store) {
-    w = new World(store, MIRROR).withGroup();
+    w = new World(store, MIRROR, FeatureLevel.INITIAL).withGroup();
     w.servers(3, 1);
     World.done(w.apply(new LogCommand.CreateGroup(CODED, new long[] {100, 101, 102})));
     failOver();
@@ -67,12 +67,13 @@ final class ExtentWorld implements AutoCloseable {
   }
 
   void upgrade() {
-    World.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS)));
+    w.raiseLevel(FeatureLevel.LATEST);
   }
 
+  /** Leaves it to the test to count the files for quotas and snapshots. */
   void upgradeToSteps(int budget) {
     w.state = new MetadataState(budget);
-    World.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.STEPWISE)));
+    World.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST)));
   }
 
   List<LogCommand> planReclaim() {

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.security.IdentityRole;
 import org.junit.jupiter.api.Test;
 
 final class FeatureGateTest {
@@ -12,7 +13,8 @@ final class FeatureGateTest {
     return FeatureGate.neededLevel(
         new AccessCommand.Authenticated(
             new Caller("alice", 0, 0, "/", ""),
-            new LogCommand.ClientCommand(1, 1, 1, command, "")));
+            new LogCommand.ClientCommand(1, 1, 1, command, ""),
+            IdentityRole.CLIENT));
   }
 
   @Test

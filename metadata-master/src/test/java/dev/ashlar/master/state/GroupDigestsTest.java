@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class GroupDigestsTest {
   private static final int WIDTH = 5;
 
-  private final World w = new World(new MemoryStore(), "rs-3-2").withGroup();
+  private final World w = new World(new MemoryStore(), "rs-3-2", FeatureLevel.INITIAL).withGroup();
   private final List<String> names = new ArrayList<>();
 
   @ParameterizedTest

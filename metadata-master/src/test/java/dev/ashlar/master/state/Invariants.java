@@ -301,12 +301,17 @@ final class Invariants {
   static Set<DeletionKey> live(ReadTxn txn) {
     Tables t = new Tables(txn);
     Set<DeletionKey> live = new HashSet<>();
-    t.all(ChunkRow.class, Table.CHUNKS.key())
-        .forEach(
-            f -> live.add(new DeletionKey(f.row().group(), f.row().chunk(), f.row().version())));
+    committedChunks(t)
+        .forEach(row -> live.add(new DeletionKey(row.group(), row.chunk(), row.version())));
     t.all(StagedRow.class, Table.STAGED.key())
         .forEach(
             f -> live.add(new DeletionKey(f.row().group(), f.row().chunk(), f.row().version())));
     return live;
+  }
+
+  static List<ChunkRow> committedChunks(Tables t) {
+    return t.keys(Table.CHUNK_INDEX.key(), Integer.MAX_VALUE).stream()
+        .map(key -> t.chunkById(Keys.number(key, 0), Keys.number(key, 1)))
+        .toList();
   }
 }

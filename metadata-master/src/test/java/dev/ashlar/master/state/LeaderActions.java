@@ -4,10 +4,8 @@ import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.NaiveFs.Node;
-import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
@@ -104,8 +102,7 @@ final class LeaderActions {
     GroupRow g = run.one.group(1 + run.random.nextInt(2));
     int index = anyIndex(g);
     List<DiskBlock> blocks = new ArrayList<>();
-    for (Found<ChunkRow> f : run.one.tables(t -> t.all(ChunkRow.class, Table.CHUNKS.key()))) {
-      ChunkRow row = f.row();
+    for (ChunkRow row : run.one.tables(Invariants::committedChunks)) {
       if (row.group() == g.id() && run.random.nextInt(10) > 0) {
         long version = run.random.nextInt(20) == 0 ? row.version() + 1 : row.version();
         blocks.add(

@@ -26,7 +26,7 @@ final class Level1ReplayTest {
     MetadataState state = new MetadataState();
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
-      RecordedLog.replay(1, state, txn);
+      RecordedLog.replay("1", state, txn);
       Map<Long, List<ExtentRow>> before = extents(txn);
       assertTrue(new Tables(txn).unmigratedChunks(10) > 5);
       state.apply(txn, new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS), 0);

@@ -13,7 +13,6 @@ import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.Inventory;
 import java.time.Duration;
@@ -33,7 +32,7 @@ final class LifecycleTest {
 
   @BeforeEach
   void store() throws AshlarException {
-    World.done(c.world.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS)));
+
     c.write(30);
   }
 

@@ -23,17 +23,12 @@ class NarrowingTest {
         .map(Policy::toString);
   }
 
-  private static PlannedCluster upgraded(PlannedCluster c) {
-    World.done(c.world.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.EXTENTS)));
-    return c;
-  }
-
   @Test
   void freeSpaceCountsOnANarrowCodeOnlyFromLevelTwo() {
-    PlannedCluster c = PlannedCluster.of("rs-4-2", 3, 2);
+    PlannedCluster c = new PlannedCluster("rs-4-2", FeatureLevel.INITIAL).withHosts(3, 2);
     c.setHost("h1", Health.SUSPECT);
     assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
-    upgraded(c);
+    c.world.raiseLevel(FeatureLevel.EXTENTS);
     assertEquals(
         8, Math.ceilDiv(c.topology().space(c.view()).usableFreeBytes(), PlannedCluster.GIB));
   }
@@ -49,7 +44,7 @@ class NarrowingTest {
     "xor-2-1, 1, 1, mirror-2"
   })
   void keepsTheParityThatTheDisksAllow(String policy, int disksEach, int hostsDown, String code) {
-    PlannedCluster c = upgraded(PlannedCluster.of(policy, 3, disksEach));
+    PlannedCluster c = PlannedCluster.of(policy, 3, disksEach);
     assertEquals(Optional.empty(), choice(c));
     for (int host = 1; host <= hostsDown; host++) {
       c.setHost("h" + host, Health.SUSPECT);
@@ -59,7 +54,7 @@ class NarrowingTest {
 
   @Test
   void appliesWhenAbsentAndFullDisksAddUp() {
-    PlannedCluster c = upgraded(PlannedCluster.of("rs-6-3", 3, 5));
+    PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 5);
     c.setHost("h1", Health.SUSPECT);
     c.topology().disksOf("h2").stream().limit(2).forEach(disk -> c.health.put(disk, Health.FULL));
     assertEquals(Optional.of("rs-3-3-64k-8128k"), choice(c));
@@ -67,8 +62,8 @@ class NarrowingTest {
 
   @Test
   void neverGivesUpAllRedundancyOrHidesALackOfDisksOrSpace() {
-    assertEquals(Optional.empty(), choice(upgraded(PlannedCluster.of("rs-6-3", 3, 2))));
-    PlannedCluster c = upgraded(PlannedCluster.of("rs-2-1", 3, 1));
+    assertEquals(Optional.empty(), choice(PlannedCluster.of("rs-6-3", 3, 2)));
+    PlannedCluster c = PlannedCluster.of("rs-2-1", 3, 1);
     c.setHost("h1", Health.FULL);
     assertEquals(Optional.empty(), choice(c));
     c.setHost("h1", Health.SUSPECT);
@@ -79,7 +74,7 @@ class NarrowingTest {
   /** Each outage needs whole groups on the remaining hosts, and finds those of the last one. */
   @Test
   void narrowGroupsAreWholeInEveryOutageAndAreReused() throws AshlarException {
-    PlannedCluster c = upgraded(PlannedCluster.of("rs-6-3", 3, 3));
+    PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 3);
     Policy narrow = Policy.parse("rs-3-3-64k-8128k");
     List<Integer> created = new ArrayList<>();
     for (String host : List.of("h1", "h2", "h3", "h1", "h2", "h3")) {

@@ -22,12 +22,12 @@ import org.junit.jupiter.api.Test;
 
 /** Object commands while a client lease keeps the change log on. */
 class ObjectCommandsTest {
-  private final World w = new World(new MemoryStore(), "rs-2-1").withGroup();
+  private World w;
   private long bucket;
   private long position;
 
   private void start(int level) {
-    w.apply(new ContentLogCommand.RaiseLevel(level));
+    w = new World(new MemoryStore(), "rs-2-1", level).withGroup();
     bucket = w.mkdir(Attr.ROOT, "bucket");
     w.ask(new PosixCommand.OpenClientLease());
     position = PosixRequest.ReadChanges.NOW;

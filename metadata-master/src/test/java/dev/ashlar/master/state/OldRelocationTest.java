@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -48,7 +49,7 @@ final class OldRelocationTest {
 
   public static void main(String[] args) {
     try (ExtentWorld x = new ExtentWorld(StoreKind.LMDB.open(Path.of(args[0])))) {
-      x.upgrade();
+      x.w.raiseLevel(FeatureLevel.EXTENTS);
       long[] unit = x.units(1);
       Opened file = x.w.create(Attr.ROOT, "f");
       long inode = file.attr().inode();

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 final class ParityCorrectionTest {
-  private final World world = new World(new MemoryStore(), "rs-2-2").withGroup();
+  private final World world =
+      new World(new MemoryStore(), "rs-2-2", FeatureLevel.INITIAL).withGroup();
 
   @AfterEach
   void close() {

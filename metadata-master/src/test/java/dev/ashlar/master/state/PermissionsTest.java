@@ -20,7 +20,6 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -38,6 +37,7 @@ import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.testing.RandomRecords;
 import java.util.List;
 import java.util.function.BiFunction;
@@ -68,7 +68,7 @@ class PermissionsTest {
 
   @BeforeEach
   void createTree() {
-    w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST));
+
     CALLERS.forEach(caller -> ok(caller, new Command.OpenSession("host")));
     tmp = mkdir(ROOT, Attr.ROOT, "tmp", 01777);
     srv = w.mkdir(Attr.ROOT, "srv");
@@ -296,7 +296,8 @@ class PermissionsTest {
           w.apply(
               new AccessCommand.Authenticated(
                   BOB,
-                  new LogCommand.ClientCommand(id(ALICE), number, 1, new Command.CloseSession()))));
+                  new LogCommand.ClientCommand(id(ALICE), number, 1, new Command.CloseSession()),
+                  IdentityRole.CLIENT)));
     }
     World.refused(ErrorCode.LEASE_LOST, send(BOB, new PosixCommand.CloseClientLease(lease)));
     w.tables(t ->
@@ -470,7 +471,9 @@ class PermissionsTest {
     seq++;
     return w.apply(
         new AccessCommand.Authenticated(
-            caller, new LogCommand.ClientCommand(id(caller), seq, seq, command)));
+            caller,
+            new LogCommand.ClientCommand(id(caller), seq, seq, command),
+            IdentityRole.CLIENT));
   }
 
   private Message ok(Caller caller, Command command) {

@@ -10,6 +10,7 @@ import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
@@ -32,18 +33,25 @@ final class PlannedCluster {
   private int files;
 
   PlannedCluster(String policy) {
-    world = new World(new MemoryStore(), policy);
+    this(policy, FeatureLevel.LATEST);
+  }
+
+  PlannedCluster(String policy, int level) {
+    world = new World(new MemoryStore(), policy, level);
     world.open(World.CLIENT);
   }
 
   /** Hosts h1, h2, ... with equal disks of 4 GiB. */
   static PlannedCluster of(String policy, int hosts, int disksEach) {
-    PlannedCluster cluster = new PlannedCluster(policy);
+    return new PlannedCluster(policy).withHosts(hosts, disksEach);
+  }
+
+  PlannedCluster withHosts(int hosts, int disksEach) {
     for (int h = 1; h <= hosts; h++) {
-      cluster.addDisks("h" + h, "", disksEach, 4 * GIB);
+      addDisks("h" + h, "", disksEach, 4 * GIB);
     }
-    cluster.settle();
-    return cluster;
+    settle();
+    return this;
   }
 
   void addDisks(String host, String domain, int count, long bytes) {

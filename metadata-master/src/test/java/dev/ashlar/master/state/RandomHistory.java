@@ -2,7 +2,9 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
@@ -14,11 +16,13 @@ final class RandomHistory {
   private final ContentActions content;
   private final PackActions packs;
   private final LeaderActions leader;
+  private final boolean hasPackInodes;
   int done;
   private long nowNs = 1_000_000_000L;
 
   RandomHistory(long seed, World one, World two) {
     run = new HistoryRun(seed, one, two);
+    hasPackInodes = one.tables(Tables::level) == FeatureLevel.INITIAL;
     names = new NameActions(run);
     content = new ContentActions(run);
     packs = new PackActions(run, content);
@@ -44,6 +48,8 @@ final class RandomHistory {
     }
     done += reply instanceof Failure ? 0 : 1;
     run.model.dropEmptyPacks();
+    run.one.reclaim();
+    run.two.reclaim();
     try (ReadTxn txn = run.one.store.read()) {
       Invariants.check(txn);
       run.disks.checkDeletions(txn);
@@ -73,7 +79,7 @@ final class RandomHistory {
       case 13 -> content.stage(client);
       case 14, 15 -> content.allocate();
       case 16 -> names.xattr(client);
-      case 17, 18, 19 -> packs.commitPack();
+      case 17, 18, 19 -> hasPackInodes ? packs.commitPack() : content.allocate();
       case 20 -> names.mknod(client);
       default -> content.commit();
     };

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.FeatureLevel;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,19 +21,25 @@ final class RandomHistoryTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void agreesWithTheModel(long seed) {
-    run(seed, 1500);
+    run(seed, 1500, FeatureLevel.LATEST);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {1, 2})
+  void agreesWithTheModelAtLevel1(long seed) {
+    run(seed, 1500, FeatureLevel.INITIAL);
   }
 
   @Tag("slow")
   @ParameterizedTest
   @ValueSource(longs = {100, 101, 102, 103, 104, 105, 106, 107, 108, 109})
   void agreesWithTheModelForLong(long seed) {
-    run(seed, 20_000);
+    run(seed, 20_000, seed % 2 == 0 ? FeatureLevel.LATEST : FeatureLevel.INITIAL);
   }
 
-  private void run(long seed, int steps) {
-    try (World one = new World(new MemoryStore(), "rs-3-2");
-        World two = new World(StoreKind.LMDB.open(dir), "rs-3-2")) {
+  private void run(long seed, int steps, int level) {
+    try (World one = new World(new MemoryStore(), "rs-3-2", level);
+        World two = new World(StoreKind.LMDB.open(dir), "rs-3-2", level)) {
       RandomHistory history = new RandomHistory(seed, one, two);
       for (int i = 0; i < steps; i++) {
         try {

@@ -6,10 +6,14 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.Tag;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -20,6 +24,7 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A log among the test resources. Each entry is the command's length, the command, its time, and
@@ -28,7 +33,7 @@ import java.util.zip.GZIPOutputStream;
 final class RecordedLog {
   private RecordedLog() {}
 
-  static void replay(int level, MetadataState state, WriteTxn txn) throws Exception {
+  static void replay(String level, MetadataState state, WriteTxn txn) throws Exception {
     try (DataInputStream log =
         new DataInputStream(
             new GZIPInputStream(
@@ -63,7 +68,7 @@ final class RecordedLog {
    */
   private static int checksum(Message reply, ReadTxn txn) {
     CRC32C crc = new CRC32C();
-    crc.update(RecordCodec.encodeMessage(withoutText(reply)));
+    crc.update(RecordCodec.encodeTagged(withoutText(reply)));
     List<Byte> skipped =
         Stream.of(Table.REPLIES, Table.DISKS, Table.SERVERS, Table.DELETED_ATTRS)
             .map(t -> t.key()[2])
@@ -81,9 +86,18 @@ final class RecordedLog {
     return (int) crc.getValue();
   }
 
-  private static Message withoutText(Message reply) {
+  /** The components that level 4 has. */
+  @Tag(3011)
+  record FilesCommitted(
+      List<MasterReply.PackedOutcome> outcomes,
+      ExtentReply.@Nullable Usage usage,
+      List<ChunkPlace> next) {}
+
+  private static Record withoutText(Message reply) {
     return switch (reply) {
-      case ErrorReply e -> new ErrorReply(e.code(), "");
+      case ExtentReply.FilesCommitted files ->
+          new FilesCommitted(files.outcomes(), files.usage(), files.next());
+      case Failure e -> new ErrorReply(e.code(), "");
       case MasterReply.Packed p ->
           new MasterReply.Packed(
               p.outcomes().stream()
@@ -94,7 +108,7 @@ final class RecordedLog {
                               null, new ErrorReply(one.refusal().code(), "")))
                   .toList(),
               p.next());
-      default -> reply;
+      default -> (Record) reply;
     };
   }
 }

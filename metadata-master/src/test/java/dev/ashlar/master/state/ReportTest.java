@@ -154,6 +154,7 @@ final class ReportTest {
     w.apply(new LogCommand.DeletionsDone(List.of(new DeletionKey(1, old.chunk(), 1))));
     assertEquals(List.of(old), judge(102, entry(old, true)).delete());
     World.done(w.ask(new Command.Unlink(Attr.ROOT, "f")));
+    w.reclaim();
     BlockKey last = new BlockKey(p.chunk(), p.version(), 2);
     w.apply(new LogCommand.DeletionsDone(List.of(new DeletionKey(1, p.chunk(), p.version()))));
     assertEquals(List.of(last), judge(102, entry(last, true)).delete());

@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ClusterRows;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -9,7 +10,9 @@ import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -31,8 +34,14 @@ final class StateDump {
       Map<Integer, Long> chunks = new TreeMap<>();
       t.chunks(inode, 0, 1000)
           .forEach(f -> chunks.put(Tables.index(f.key()), f.row().validLength()));
-      assertEquals(n.chunks, chunks);
-      assertEquals(n.slice, t.slice(inode));
+      if (t.level() == FeatureLevel.INITIAL) {
+        assertEquals(n.chunks, chunks);
+        assertEquals(n.slice, t.slice(inode));
+      } else if (n.type == FileType.FILE) {
+        assertEquals(
+            n.chunks.values().stream().mapToLong(bytes -> bytes).sum(),
+            new ExtentView(t).usage(a).allocatedBytes());
+      }
       Map<Integer, String> staged = new TreeMap<>();
       t.all(Rows.StagedRow.class, Table.STAGED.key(inode))
           .forEach(

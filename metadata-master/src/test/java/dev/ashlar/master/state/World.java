@@ -3,8 +3,11 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
+import dev.ashlar.master.leader.content.ReclaimPlanner;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Tables;
@@ -15,15 +18,22 @@ import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -31,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.stream.LongStream;
 
 /** A state machine on a store, with a clock that only the test moves. */
 final class World implements AutoCloseable {
@@ -57,12 +68,35 @@ final class World implements AutoCloseable {
 
   MetadataState state = new MetadataState();
   private final Map<Long, Long> sequences = new HashMap<>();
+  private final Map<Long, Function<ClientCommand, LogCommand>> senders = new HashMap<>();
   private long index;
 
+  /** A new cluster, which is at the newest feature level. */
   World(KeyValueStore store, String policy) {
+    this(store, policy, FeatureLevel.LATEST);
+  }
+
+  /** For tests whose subject is an old feature level, or the upgrade from it. */
+  World(KeyValueStore store, String policy, int level) {
     this.store = store;
     this.policy = Policy.parse(policy);
     apply(new LogCommand.InitCluster(77, policy, 1, new byte[] {1, 2, 3}));
+    if (level > FeatureLevel.INITIAL) {
+      raiseLevel(level);
+    }
+  }
+
+  /** Also does the leader's part that turns on quotas and snapshots. */
+  void raiseLevel(int level) {
+    done(apply(new ContentLogCommand.RaiseLevel(level)));
+    if (level >= FeatureLevel.STEPWISE) {
+      done(apply(new ContentLogCommand.CountUsage()));
+    }
+  }
+
+  /** Gives the later commands of a client these credentials. */
+  void identify(long client, Caller caller, IdentityRole role) {
+    senders.put(client, command -> new AccessCommand.Authenticated(caller, command, role));
   }
 
   /**
@@ -107,6 +141,16 @@ final class World implements AutoCloseable {
     return reply;
   }
 
+  /** Drops the extents that no file has any more, as the leader does while nobody reads. */
+  void reclaim() {
+    ReclaimPlanner planner = new ReclaimPlanner(new ReadPins(0, () -> nowNs));
+    for (List<LogCommand> plan = tables(planner::plan);
+        !plan.isEmpty();
+        plan = tables(planner::plan)) {
+      plan.forEach(command -> done(apply(command)));
+    }
+  }
+
   /** Finishes all continuations. */
   void settle() {
     while (rows(Keys.Table.CONTINUATIONS.key()) > 0) {
@@ -136,7 +180,7 @@ final class World implements AutoCloseable {
   }
 
   Message client(long client, Command command) {
-    return apply(numbered(client, command));
+    return apply(senders.getOrDefault(client, plain -> plain).apply(numbered(client, command)));
   }
 
   Message ask(Command command) {
@@ -225,15 +269,41 @@ final class World implements AutoCloseable {
             o.attr().inode(), o.epoch(), List.of(chunks), size, 5, Command.Link.NONE, release));
   }
 
-  /** A committed, closed file of whole chunks. */
+  /** A committed, closed file of whole chunks, written as a client of the cluster's level does. */
   long file(long parent, String name, int chunks, long group) {
     MasterReply.Opened o = create(parent, name);
-    CommittedChunk[] sealed =
-        allocate(o, 0, chunks, true, group).stream()
-            .map(p -> sealed(p, policy.chunkBytes(), 0))
-            .toArray(CommittedChunk[]::new);
-    attr(commit(o, chunks * policy.chunkBytes(), true, sealed));
-    return o.attr().inode();
+    long inode = o.attr().inode();
+    long bytes = policy.chunkBytes();
+    if (tables(Tables::level) < FeatureLevel.STEPWISE) {
+      attr(
+          commit(
+              o,
+              chunks * bytes,
+              true,
+              allocate(o, 0, chunks, true, group).stream()
+                  .map(p -> sealed(p, bytes, 0))
+                  .toArray(CommittedChunk[]::new)));
+      return inode;
+    }
+    Allocation all =
+        Allocation.of(policy.toString(), 0, chunks, false)
+            .withGroups(LongStream.generate(() -> group).limit(chunks).toArray());
+    List<ChunkPlace> places =
+        allocated(ask(new ExtentCommand.AllocateChunks(inode, o.epoch(), all, new int[0])));
+    CommitFiles.File content =
+        new CommitFiles.File(
+            new CommitFiles.Leased(inode, o.epoch(), ExtentCommand.LATEST, true),
+            places.stream()
+                .map(p -> new ExtentCommand.Edit(p.index() * bytes, bytes, p.index(), 0))
+                .toList(),
+            chunks * bytes,
+            5,
+            null);
+    List<CommittedChunk> sealed = places.stream().map(p -> sealed(p, bytes, 0)).toList();
+    assertInstanceOf(
+        ExtentReply.FilesCommitted.class,
+        ask(new CommitFiles(inode, o.epoch(), 0, sealed, List.of(content), Allocation.NONE)));
+    return inode;
   }
 
   <T> T read(Function<ReadTxn, T> query) {
@@ -274,7 +344,12 @@ final class World implements AutoCloseable {
   }
 
   Rows.ChunkRow chunk(long inode, int chunkIndex) {
-    return tables(t -> Objects.requireNonNull(t.chunk(inode, chunkIndex)));
+    long offset = chunkIndex * policy.chunkBytes();
+    return tables(t -> {
+      long version = t.inode(inode).attr().version();
+      return t.chunkOf(
+          new ExtentView(t).page(inode, version, offset, offset + 1, 1).extents().getFirst());
+    });
   }
 
   int rows(byte[] prefix) {

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -54,6 +55,12 @@ final class WriterTest {
     chunk = w.policy.chunkBytes();
   }
 
+  /** For tests of the chunk rows of level 1. */
+  private void useFixedChunks() {
+    w.close();
+    w = new World(kind.open(dir.resolve("level-1")), "rs-3-2", FeatureLevel.INITIAL).withGroup();
+  }
+
   @AfterEach
   void stop() {
     w.read(txn -> {
@@ -64,6 +71,7 @@ final class WriterTest {
   }
 
   private List<DeletionKey> deletions() {
+    w.reclaim();
     return w.query(BlockQueries::new, q -> q.deletions(new DeletionKey(0, 0, 0), 100)).stream()
         .map(BlockQueries.Deletion::key)
         .toList();
@@ -348,6 +356,7 @@ final class WriterTest {
 
   @Test
   void truncationCutsAndDrops() {
+    useFixedChunks();
     long f = w.file(ROOT, "f", 3, 1);
     Attr a = attr(w.ask(new Command.Truncate(f, 0, chunk + 7, 4)));
     assertEquals(chunk + 7, a.size());
@@ -367,6 +376,7 @@ final class WriterTest {
 
   @Test
   void truncationTakesBackWhatWasStagedBehindIt() {
+    useFixedChunks();
     long f = w.file(ROOT, "f", 2, 1);
     MasterReply.Opened o = opened(w.ask(new Command.AcquireLease(f)));
     List<ChunkPlace> places = w.allocate(o, 0, 2, false, 1);
@@ -386,9 +396,9 @@ final class WriterTest {
     MasterReply.Opened o = opened(w.ask(new Command.AcquireLease(f)));
     ChunkPlace p = w.allocate(o, 0, 1, true, 1).get(0);
     attr(w.commit(o, 10, true, w.sealed(p, 10, 0)));
+    assertEquals(3, deletions().size());
     assertEquals(1, w.topology().cluster().chunks());
     assertEquals(10, w.topology().cluster().dataBytes());
-    assertEquals(3, deletions().size());
   }
 
   @Test
@@ -476,6 +486,7 @@ final class WriterTest {
   /** In one command it would keep all masters from everything else for seconds. */
   @Test
   void aLargeFileIsDroppedLittleByLittle() {
+    useFixedChunks();
     int chunks = 2_500;
     MasterReply.Opened o = w.create(ROOT, "f");
     for (int first = 0; first < chunks; first += 250) {

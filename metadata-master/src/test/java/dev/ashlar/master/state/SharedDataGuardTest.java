@@ -1,0 +1,185 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.ExtentWorld.MIRROR;
+import static dev.ashlar.master.state.ExtentWorld.UNIT;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.ExtentCommand.Relocate;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.MasterReply.Opened;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.IdentityRole;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** The masters cannot verify a relocation, so only their own may move bytes that others read. */
+class SharedDataGuardTest {
+  enum Sender {
+    USER(1000, "/home", IdentityRole.CLIENT),
+    TENANT(0, "/home", IdentityRole.CLIENT),
+    HOST(0, "/", IdentityRole.CLIENT),
+    ADMIN(0, "/", IdentityRole.ADMIN),
+    MASTER(0, "/", IdentityRole.MASTER);
+
+    final int uid;
+    final String path;
+    final IdentityRole role;
+
+    Sender(int uid, String path, IdentityRole role) {
+      this.uid = uid;
+      this.path = path;
+      this.role = role;
+    }
+
+    long mayMoveShared() {
+      return this == MASTER ? UNIT : 0;
+    }
+  }
+
+  private final ExtentWorld x = new ExtentWorld(new MemoryStore());
+  private final World w = x.w;
+  private long home;
+  private Opened file;
+
+  private void start(int level) {
+    w.raiseLevel(level);
+    home = w.mkdir(Attr.ROOT, "home");
+    file = create("ledger");
+    write(file);
+  }
+
+  private Opened create(String name) {
+    return World.opened(w.ask(new Command.Create(home, name, 0644, 1000, 1000, true, "")));
+  }
+
+  private void write(Opened target) {
+    var chunk = x.write(target, MIRROR, 0, x.units(1));
+    x.ask(
+        ExtentReply.Committed.class,
+        ExtentWorld.commit(target, UNIT, List.of(chunk), List.of(new Edit(0, UNIT, 0, 0))));
+  }
+
+  private void snapshot(long directory) {
+    x.ask(
+        TreeReply.SnapshotPage.class, new TreeCommand.CreateSnapshot(directory, "s", 1, false, 0));
+  }
+
+  /** Prepares a relocation of the file's present bytes. */
+  private Relocate relocation(Sender sender) {
+    w.session = 7;
+    w.identify(7, new Caller("sender", sender.uid, sender.uid, sender.path, ""), sender.role);
+    w.open(7);
+    Relocate relocate = x.compact(file.attr().inode(), 0);
+    w.session = World.CLIENT;
+    return relocate;
+  }
+
+  private long moved(Relocate relocate) {
+    return ((ExtentReply.Relocated) w.client(7, relocate)).bytes();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void bytesInASnapshotMoveOnlyForAMaster(Sender sender) {
+    start(FeatureLevel.LATEST);
+    snapshot(Attr.ROOT);
+    assertEquals(sender.mayMoveShared(), moved(relocation(sender)));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void overwrittenBytesMoveOnlyForAMaster(Sender sender) {
+    start(FeatureLevel.LATEST);
+    Relocate relocate = relocation(sender);
+    write(file); // a reader may have pinned the old version
+    assertEquals(sender.mayMoveShared(), moved(relocate));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void bytesOfADeletedFileMoveOnlyForAMaster(Sender sender) {
+    start(FeatureLevel.LATEST);
+    snapshot(home);
+    Relocate relocate = relocation(sender);
+    World.done(w.ask(new Command.Unlink(home, "ledger")));
+    assertEquals(sender.mayMoveShared(), moved(relocate));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void fileThatLeftASnapshottedTreeStaysProtected(Sender sender) {
+    start(FeatureLevel.LATEST);
+    long old = w.mkdir(Attr.ROOT, "old");
+    World.done(w.ask(new Command.Rename(home, "ledger", old, "ledger", false, false)));
+    snapshot(old);
+    World.done(w.ask(new Command.Rename(old, "ledger", home, "ledger", false, false)));
+    snapshot(w.mkdir(Attr.ROOT, "elsewhere"));
+    assertEquals(sender.mayMoveShared(), moved(relocation(sender)));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void clonedBytesMoveOnlyForAMaster(Sender sender) {
+    start(FeatureLevel.LATEST);
+    Opened copy = create("copy");
+    x.ask(
+        ExtentReply.Cloned.class,
+        new ExtentCommand.CloneRange(
+            copy.attr().inode(),
+            copy.epoch(),
+            0,
+            file.attr().inode(),
+            ExtentCommand.LATEST,
+            0,
+            UNIT,
+            true));
+    assertEquals(2 * sender.mayMoveShared(), moved(relocation(sender)));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void writerMovesTheBytesThatItWroteAfterASnapshot(Sender sender) {
+    start(FeatureLevel.LATEST);
+    snapshot(home);
+    write(file);
+    assertEquals(UNIT, moved(relocation(sender)));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void guardHoldsInLaterSteps(Sender sender) {
+    start(FeatureLevel.LATEST);
+    for (long size = UNIT; size < 8 * UNIT; size *= 2) {
+      long inode = file.attr().inode();
+      w.ask(
+          new ExtentCommand.CloneRange(
+              inode, file.epoch(), size, inode, ExtentCommand.LATEST, 0, size, true));
+    }
+    w.state = new MetadataState(2);
+    assertEquals(8 * sender.mayMoveShared(), moved(relocation(sender)));
+  }
+
+  @Test
+  void snapshotOfAnotherTreeDoesNotHoldTheFile() {
+    start(FeatureLevel.LATEST);
+    snapshot(w.mkdir(Attr.ROOT, "elsewhere"));
+    assertEquals(UNIT, moved(relocation(Sender.USER)));
+  }
+
+  @Test
+  void entriesOfLevel4ReplayWithoutTheGuard() {
+    start(FeatureLevel.STEPWISE);
+    snapshot(home);
+    assertEquals(UNIT, moved(relocation(Sender.USER)));
+  }
+}
