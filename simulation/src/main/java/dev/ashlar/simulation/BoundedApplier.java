@@ -6,6 +6,8 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.ReadMeter;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.CountingTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -14,8 +16,8 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 
 /**
- * Applies commands with a given budget, and checks that none touches more rows than that budget and
- * its own size allow.
+ * Applies commands with a given budget, and checks that none reads or writes more rows than that
+ * budget and its own size allow.
  */
 final class BoundedApplier implements LogApplier {
   private static final int ROWS_PER_UNIT = 48;
@@ -41,7 +43,7 @@ final class BoundedApplier implements LogApplier {
 
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {
-    if (new Tables(txn).level() < FeatureLevel.STEPWISE) {
+    if (new Tables(txn).level() < FeatureLevel.READ_BUDGET) {
       return real.apply(txn, timeNs, command);
     }
     CountingTxn counting = new CountingTxn(txn);
@@ -53,7 +55,12 @@ final class BoundedApplier implements LogApplier {
           decoded instanceof ContentLogCommand.PurgeFiles
               || decoded instanceof ContentLogCommand.Migrate
               || decoded instanceof LogCommand.ComputeDigests;
-      if (!paged || counting.rows() > limit(Changes.ENTRY_BUDGET, command)) {
+      // Cleaning up after a snapshot looks for one directory in all older ones.
+      boolean cleanup = decoded.equals(new ContentLogCommand.Continue(Continuation.Owner.NONE));
+      long limit =
+          limit(paged ? Changes.ENTRY_BUDGET : budget, command)
+              + (cleanup ? (long) ReadMeter.MAX_ROWS_PER_UNIT * budget : 0);
+      if (counting.rows() > limit) {
         throw new Violation(
             "One entry touched "
                 + counting.rows()
