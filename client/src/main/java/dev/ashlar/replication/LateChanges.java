@@ -1,14 +1,12 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.atomic.LongAccumulator;
-import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -44,18 +42,13 @@ enum LateChanges {
         Math.max(
             Math.max(runningNs, marker.createdNs()),
             new Trash(fs, marker.directory(), marker.id()).changedNs());
-    Predicate<String> skipped = ClusterDirectories.below(marker.path());
     LongAccumulator newestNs = new LongAccumulator(Math::max, stoppedNs);
     fs.snapshots()
         .compare(
             marker.root(),
             marker.directory(),
             false,
-            inode -> {
-              if (!skipped.test(inode.newPath())) {
-                newestNs.accumulate(Objects.requireNonNull(inode.after()).changedNs());
-              }
-            });
+            inode -> newestNs.accumulate(Objects.requireNonNull(inode.after()).changedNs()));
     Subtrees.Visitor each =
         (_, _, entry) -> {
           newestNs.accumulate(entry.attr().changedNs());
@@ -69,9 +62,7 @@ enum LateChanges {
             entry -> {
               MasterReply.Entry added =
                   entry.after() == null ? null : new MasterReply.Entry(entry.name(), entry.after());
-              if (added != null
-                  && !skipped.test(Subtrees.child(entry.newPath(), entry.name()))
-                  && each.visit(0, "/", added)) {
+              if (added != null && each.visit(0, "/", added)) {
                 Subtrees.walk(fs, 0, "/", added, each);
               }
             });

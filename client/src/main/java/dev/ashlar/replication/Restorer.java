@@ -177,9 +177,9 @@ public final class Restorer {
         .create(snapshot.directory(), SnapshotNames.unused(SAFETY_PREFIX, world.wallMs(), taken));
   }
 
-  /** Restores the whole tree. If that is the directory of the volumes, they must be detached. */
+  /** Restores everything, including volumes, which must be detached. */
   void restoreAll(Snapshot safety) throws IOException {
-    restoreTree(safety, safety.root(), snapshot.root(), ClusterDirectories.below(snapshot.path()));
+    restoreTree(safety, safety.root(), snapshot.root(), _ -> false);
   }
 
   private void restoreTree(Snapshot safety, long from, long to, Predicate<String> skipped)

@@ -6,7 +6,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.io.IOException;
@@ -46,7 +45,6 @@ public final class TreeReceiver implements Replica.Receiver {
   private final TreeLock lock;
   private @Nullable Snapshot marker;
   private @Nullable TreeEditor editor;
-  private ChangeSink edits = _ -> {};
   private long heartbeatNs;
 
   private TreeReceiver(
@@ -175,7 +173,6 @@ public final class TreeReceiver implements Replica.Receiver {
             frozen.root(),
             frozen.id(),
             resumes && changed == null ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
-    edits = new SkippingSink(editor, ClusterDirectories.below(frozen.path()), notices);
   }
 
   private Snapshot createMarker() throws AshlarException {
@@ -244,12 +241,8 @@ public final class TreeReceiver implements Replica.Receiver {
    */
   private @Nullable String firstChange(@Nullable Snapshot base, Snapshot frozen)
       throws IOException {
-    Predicate<String> skipped = ClusterDirectories.below(frozen.path());
     if (base == null) {
-      return fs.readdir(frozen.root(), "", 10).entries().stream()
-              .allMatch(entry -> skipped.test("/" + entry.name()))
-          ? null
-          : "/";
+      return fs.readdir(frozen.root(), "", 1).entries().isEmpty() ? null : "/";
     }
     try {
       SnapshotDiff.compare(
@@ -257,10 +250,7 @@ public final class TreeReceiver implements Replica.Receiver {
           base.root(),
           frozen.root(),
           change -> {
-            if (!skipped.test(change.path())
-                || (change.from() != null && !skipped.test(change.from()))) {
-              throw new Modified(change.path());
-            }
+            throw new Modified(change.path());
           });
       return null;
     } catch (Modified e) {
@@ -278,7 +268,7 @@ public final class TreeReceiver implements Replica.Receiver {
       heartbeatNs = world.nanoTime();
       editor.heartbeat();
     }
-    edits.accept(change);
+    editor.accept(change);
     if (change instanceof Change.End) {
       long replaced = Objects.requireNonNull(marker).id();
       editor = null;

@@ -10,19 +10,16 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.Restorer;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Restoring the root, and receiving into it, leave the cluster's own directories alone. */
+/** Restoring the root leaves the cluster's own directories alone. */
 class ClusterDirectoriesTest {
   private static final List<String> OWN =
       List.of("/.csi/directories", "/.volumes", "/buckets/.s3-uploads");
@@ -33,7 +30,7 @@ class ClusterDirectoriesTest {
 
   @BeforeEach
   void start() throws IOException {
-    cluster = new InProcessCluster(dir, 1, 3).empty(); // a full stream needs an empty root
+    cluster = new InProcessCluster(dir, 1, 3).empty(); // the test lists the root and the volumes
     cluster.start();
     fs = cluster.connect();
   }
@@ -86,44 +83,5 @@ class ClusterDirectoriesTest {
         assertThrows(AshlarException.class, () -> restore(snapshot, ".csi")).code());
     restore(snapshot, ".csi", "directories", "claim");
     assertEquals(List.of("lost"), list("/.csi/directories/claim"));
-  }
-
-  @Test
-  void receiveLeavesThemAlone() throws IOException {
-    String top = "/.csi/source"; // outside the tree that is received
-    for (String own : OWN) {
-      fs.mknod(mkdirs(top + own + "/sent"), "file", 0644, "");
-    }
-    mkdirs("/.volumes/local");
-    List<String> notices = new ArrayList<>();
-    Replicator replicator =
-        new Replicator(
-            RealWorld.INSTANCE,
-            new DirectoryReplica(fs, RealWorld.INSTANCE, top, _ -> {}),
-            new DirectoryReplica(fs, RealWorld.INSTANCE, "/", notices::add),
-            "test",
-            2,
-            _ -> {});
-    replicator.round(false, true);
-    assertEquals(List.of(), list("/buckets"));
-    assertEquals(2, notices.size(), notices::toString);
-
-    for (boolean force : new boolean[] {false, true}) {
-      for (String own : OWN) {
-        mkdirs(own + "/local/" + force);
-        mkdirs(top + own + "/sent/" + force);
-      }
-      mkdirs(top + "/data/" + force);
-      if (force) {
-        mkdirs("/stray");
-      }
-      replicator.round(force, true);
-    }
-    assertEquals(List.of(".csi", ".volumes", "buckets", "data"), list("/"));
-    assertEquals(List.of("false", "true"), list("/data"));
-    for (String own : OWN) {
-      assertEquals(List.of("local"), list(own));
-      assertEquals(List.of("false", "true"), list(own + "/local"));
-    }
   }
 }
