@@ -30,6 +30,7 @@ import org.jspecify.annotations.NullMarked;
  * in {@link dev.ashlar.master.state.access.CommandGuard}.
  */
 @NullMarked
+@SuppressWarnings("UnnecessaryLambda") // the constants name the answers
 public final class Footprints {
   private static final Consumer<TreeGuard> NO_GROWTH = _ -> {};
 
