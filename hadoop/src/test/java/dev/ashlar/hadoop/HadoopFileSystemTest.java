@@ -92,7 +92,7 @@ class HadoopFileSystemTest {
       long inode = client.resolve(Names.text(path)).attr().inode();
       for (int i = 0; i < 5; i++) {
         OpenFile file = mount.open(inode, OpenMode.WRITE);
-        file.write(2 * i, ByteBuffer.allocate(1));
+        file.write(2L * i, ByteBuffer.allocate(1));
         file.flush();
         file.closeInBackground();
         try (FSDataOutputStream out = fs.append(path)) {

@@ -15,6 +15,7 @@ public record TypedError(ErrorCode code, String detail, int reasonNumber, String
     implements Failure {
   private static final ErrorReason[] REASONS = ErrorReason.values();
 
+  @SuppressWarnings("EnumOrdinal") // the order is the wire format
   public TypedError(ErrorCode code, String detail, ErrorReason reason, String argument) {
     this(code, detail, reason.ordinal() + 1, argument);
   }
