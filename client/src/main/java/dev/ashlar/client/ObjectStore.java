@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -149,13 +150,46 @@ public final class ObjectStore {
       if (e.isMissing(bucket)) {
         return false;
       }
-      if (e.reason() == ErrorReason.NO_SUCH_INODE) {
-        FeatureLevel.require(
-            services.level().current(),
-            FeatureLevel.OBJECT_EVENTS,
-            "Deleting the last object below a prefix while a mount or a volume is in use");
+      if (e.reason() == ErrorReason.NO_SUCH_INODE
+          && !services.level().atLeast(FeatureLevel.OBJECT_EVENTS)) {
+        return removeThenPrune(bucket, key, condition, Long.parseLong(e.argument()));
       }
       throw e;
+    }
+  }
+
+  /**
+   * While a client lease exists, level 4 refuses a removal that also prunes the parent. So the
+   * parent loses its mark for a moment, and is pruned by itself.
+   */
+  private boolean removeThenPrune(
+      long bucket, String key, CommitFiles.Condition condition, long parent)
+      throws AshlarException {
+    mark(parent, new Command.RemoveXattr(parent, ObjectCommand.IMPLICIT));
+    boolean removed;
+    try {
+      removed = submitRemove(bucket, key, condition);
+    } finally {
+      mark(parent, new Command.SetXattr(parent, ObjectCommand.IMPLICIT, new byte[0], false, false));
+    }
+    try {
+      prune(bucket, key.substring(0, key.lastIndexOf('/', key.length() - 2) + 1));
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.EXISTS) { // it has become an object
+        throw e;
+      }
+    }
+    return removed;
+  }
+
+  /** Another gateway may be doing the same. */
+  private void mark(long directory, Command change) throws AshlarException {
+    try {
+      services.masters().submit(change, MasterReply.Done.class);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(directory)) {
+        throw e;
+      }
     }
   }
 }

@@ -130,6 +130,27 @@ final class StoredFormatTest {
     }
   }
 
+  @Test
+  void level4DeletesTheLastObjectBelowAPrefixBesideAClientLease() throws Exception {
+    unpack("level-4-s3", true);
+    try (InProcessCluster cluster = storedCluster();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      long bucket = fs.resolve("/buckets/bucket").attr().inode();
+      long uploads = fs.resolve("/buckets/.s3-uploads").attr().inode();
+      try (PosixFileSystem posix = new PosixFileSystem(fs);
+          var _ = posix.create(Attr.ROOT, "held", 0644, new Owner(0, 0), true)) {
+        assertTrue(fs.objects("/buckets").remove(bucket, "a/b", null));
+        for (var part : fs.objects("/buckets").list(uploads, "", "", "", 100)) {
+          assertTrue(fs.objects("/buckets").remove(uploads, part.key(), null));
+        }
+      }
+      assertEquals(FeatureLevel.STEPWISE, fs.featureLevel());
+      assertThrows(AshlarException.class, () -> fs.lookup(bucket, "a"));
+      assertEquals(0, fs.getattr(uploads).size());
+    }
+  }
+
   /** It must hold only what the fixture holds, and old feature levels cannot be made busy. */
   private InProcessCluster storedCluster() throws IOException {
     return new InProcessCluster(dir, 1, 3).empty();
