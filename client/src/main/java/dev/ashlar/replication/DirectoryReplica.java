@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
@@ -85,6 +86,7 @@ public record DirectoryReplica(
   @Override
   public void send(@Nullable Point base, Point snapshot, ChangeSink sink) throws IOException {
     try (TreeSender sender = new TreeSender(fs, world, sink, null)) {
+      sender.skip(ClusterDirectories::isUpload);
       sender.sendTree(base == null ? 0 : get(base).root(), get(snapshot).root());
     }
   }

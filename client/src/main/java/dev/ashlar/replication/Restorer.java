@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -84,10 +86,10 @@ public final class Restorer {
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
     if (path.isEmpty()) {
-      requireNoSnapshots(fs, snapshot.directory(), snapshot.root(), skipped);
+      requireRemovable(fs, snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
       long old = wanted.getLast().attr().inode();
-      requireNoSnapshots(
+      requireRemovable(
           fs,
           live.getLast().attr().inode(),
           SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0,
@@ -122,16 +124,24 @@ public final class Restorer {
   }
 
   /**
-   * Fails if a directory with snapshots would have to be removed.
+   * Fails if a directory with snapshots, or with a quota that the caller cannot end, would have to
+   * be removed.
    *
    * @param live the top of what may be removed
    * @param kept a frozen tree whose directories stay, or 0
    * @param skipped the paths below the top that stay too
    */
-  static void requireNoSnapshots(
-      AshlarFileSystem fs, long live, long kept, Predicate<String> skipped) throws AshlarException {
+  static void requireRemovable(AshlarFileSystem fs, long live, long kept, Predicate<String> skipped)
+      throws AshlarException {
     List<Snapshot> all = fs.snapshots().list(0);
-    long[] directories = all.stream().mapToLong(Snapshot::directory).distinct().toArray();
+    List<TreeReply.Quota> quotas =
+        fs.featureLevel() < FeatureLevel.GUARDS ? List.of() : fs.quotas().list();
+    long[] directories =
+        LongStream.concat(
+                all.stream().mapToLong(Snapshot::directory),
+                quotas.stream().mapToLong(TreeReply.Quota::directory))
+            .distinct()
+            .toArray();
     Map<Long, TreeReply.Located> removed = new HashMap<>(fs.snapshots().locate(live, directories));
     removed.values().removeIf(directory -> skipped.test(directory.path()));
     if (kept != 0) {
@@ -141,6 +151,28 @@ public final class Restorer {
       if (removed.containsKey(snapshot.directory())) {
         throw wouldRemove(snapshot);
       }
+    }
+    for (TreeReply.Quota quota : quotas) {
+      if (removed.containsKey(quota.directory())) {
+        requireMayRemove(fs, quota);
+      }
+    }
+  }
+
+  /** Setting a quota to its own limits changes nothing, and needs the same right as removing it. */
+  private static void requireMayRemove(AshlarFileSystem fs, TreeReply.Quota quota)
+      throws AshlarException {
+    try {
+      fs.quotas().set(quota.directory(), quota.maxBytes(), quota.maxFiles());
+    } catch (AshlarException e) {
+      throw e.code() != ErrorCode.PERMISSION
+          ? e
+          : new AshlarException(
+              ErrorCode.NOT_EMPTY,
+              "This would remove "
+                  + quota.path()
+                  + ", which has a quota: have an admin remove that first, with 'ashlar quota rm'",
+              e);
     }
   }
 

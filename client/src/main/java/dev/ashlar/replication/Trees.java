@@ -17,13 +17,13 @@ import org.jspecify.annotations.NullMarked;
 /** Deletes and clones whole trees. Neither is atomic. */
 @NullMarked
 public record Trees(AshlarFileSystem fs, World world) {
-  /** Fails with NOT_EMPTY if a directory of the tree has a snapshot. */
+  /** Fails with NOT_EMPTY if a directory of the tree has a snapshot, or a quota that must stay. */
   public void requireNoSnapshots(long directory) throws AshlarException {
     if (fs.featureLevel() < FeatureLevel.STEPWISE) {
       return;
     }
     try {
-      Restorer.requireNoSnapshots(fs, directory, 0, _ -> false);
+      Restorer.requireRemovable(fs, directory, 0, _ -> false);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.PERMISSION) {
         throw e;

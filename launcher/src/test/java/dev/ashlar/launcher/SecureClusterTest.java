@@ -138,6 +138,20 @@ final class SecureClusterTest {
   }
 
   @Test
+  void restoreThatWouldRemoveAQuotaIsRefusedBeforeItChangesAnything() {
+    issue("restorer", "--role client");
+    ashlar("mkdir /restored").expect(0);
+    ashlar("snapshot create /restored@s").expect(0);
+    ashlar("mkdir -p /restored/limited/kept").expect(0);
+    ashlar("quota set /restored/limited --bytes 1g").expect(0);
+    ashlar("snapshot restore /restored@s --credentials $D/credentials/restorer")
+        .expect(1, "which has a quota");
+    ashlar("ls /restored/limited/kept").expect(0);
+    ashlar("snapshot restore /restored@s").expect(0);
+    ashlar("ls /restored/limited").expect(1);
+  }
+
+  @Test
   void policyChangeOfSharedDataWaitsForTheLeadersCompactor() throws IOException {
     ashlar("mkdir /shared").expect(0);
     ashlar("put $D/f /shared/f").expect(0);
