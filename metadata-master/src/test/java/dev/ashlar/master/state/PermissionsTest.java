@@ -84,6 +84,17 @@ class PermissionsTest {
   }
 
   @Test
+  void uploadsStayClosedBelowAVeryLongPath() {
+    long root = app;
+    for (int i = 0; i < 10; i++) {
+      root = w.mkdir(root, "d".repeat(250));
+    }
+    long part = w.touch(w.mkdir(w.mkdir(root, ".s3-uploads"), "upload"), "part");
+    denied(APP, new Command.AcquireLease(part));
+    ok(APP, new Command.AcquireLease(w.touch(root, "own")));
+  }
+
+  @Test
   void inodeNumbersDoNotBypassSearchPermissionOrLimits() {
     for (Caller caller : List.of(ALICE, APP, VM)) {
       for (Command command :

@@ -3,7 +3,9 @@ package dev.ashlar.master.state.access;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -14,7 +16,8 @@ import java.util.stream.Stream;
 /**
  * The position of a name in the tree, as far as it decides access.
  *
- * @param path stops growing once it is longer than any credential's limit
+ * @param path stops growing once it is longer than any credential's limit, except by a name that
+ *     closes it
  * @param gates the distinct modes of the ancestors that not every user may search
  */
 record Location(String path, List<Mode> gates) {
@@ -43,8 +46,14 @@ record Location(String path, List<Mode> gates) {
   Location child(Tables t, Attr directory, String name) {
     t.reads().count(1);
     Mode mode = Mode.of(t, directory);
+    boolean closes =
+        name.equals(ClusterDirectories.UPLOADS)
+            && t.level() >= FeatureLevel.GUARDS
+            && !path.endsWith("/" + name);
     return new Location(
-        path.length() > SIGNIFICANT_LENGTH ? path : (path.equals("/") ? path : path + "/") + name,
+        path.length() > SIGNIFICANT_LENGTH && !closes
+            ? path
+            : (path.equals("/") ? path : path + "/") + name,
         mode.isSearchableByAll() || gates.contains(mode)
             ? gates
             : Stream.concat(gates.stream(), Stream.of(mode)).toList());
