@@ -31,6 +31,7 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
   private final BooleanSupplier requested;
   private final Duration interval;
   private long nextRoundNs;
+  private long nextRequestNs = System.nanoTime();
   private long nextRestoreNs;
 
   /**
@@ -59,8 +60,14 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
 
   @Override
   public Duration run() {
-    if (restoreFirst() && (requested.getAsBoolean() || System.nanoTime() - nextRoundNs >= 0)) {
+    if (restoreFirst()
+        && (System.nanoTime() - nextRoundNs >= 0
+            || (System.nanoTime() - nextRequestNs >= 0 && requested.getAsBoolean()))) {
+      long start = System.nanoTime();
       long skipped = round();
+      // Requests that find no work cannot keep the leader searching.
+      long end = System.nanoTime();
+      nextRequestNs = end + (skipped == 0 ? 0 : 10 * (end - start));
       nextRoundNs = System.nanoTime() + interval.multipliedBy(1 + skipped).toNanos();
     }
     return poll(interval);

@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
@@ -135,7 +136,7 @@ public final class Compaction {
       }
     } catch (AshlarException | RuntimeException e) {
       if (e instanceof AshlarException known) {
-        if (known.code() == ErrorCode.NOT_FOUND) {
+        if (known.reason() == ErrorReason.NO_SUCH_INODE) {
           return; // a deleted file needs no compaction
         }
         if (known.code() == ErrorCode.UNAVAILABLE || NarrowPolicy.offeredBy(known).isPresent()) {
@@ -191,7 +192,7 @@ public final class Compaction {
           finished.add(file);
         }
       } catch (AshlarException e) {
-        Reencoder.ignoreIfDeleted(e);
+        Reencoder.ignoreIfDeleted(e, file.inode());
       }
     }
     relocator.finish();

@@ -29,7 +29,10 @@ public final class Reencoder {
    */
   private static final Duration MAX_IDLE = Duration.ofMinutes(5);
 
-  private static final long IDLE_PAUSE_MS = 2_000;
+  private static final long POLL_MS = 1_000;
+
+  /** After a copy that moved nothing, the run only watches for so long. */
+  private static final Duration STALL_PAUSE = Duration.ofSeconds(15);
 
   /** Receives the progress of a run. */
   @FunctionalInterface
@@ -76,9 +79,7 @@ public final class Reencoder {
         boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
         files.add(alreadySet ? file : setPolicy(services, inode, policy));
       } catch (AshlarException e) {
-        if (!e.isMissing(inode)) {
-          throw e;
-        }
+        ignoreIfDeleted(e, inode);
       }
     }
     if (!files.isEmpty()) {
@@ -90,6 +91,7 @@ public final class Reencoder {
   }
 
   private void convert(List<Long> inodes, Policy policy) throws AshlarException {
+    long nextPassNs = services.world().nanoTime();
     for (List<Long> left = unfinished(inodes, policy);
         !left.isEmpty();
         left = unfinished(left, policy)) {
@@ -100,19 +102,28 @@ public final class Reencoder {
                 + left.getFirst()
                 + " makes no progress: its data keeps moving, or waits for the leading master because a snapshot or a clone shares it. That work continues in the background; see 'ashlar health'");
       }
-      Relocator relocator = new Relocator(services, policy, false, this::copied);
-      for (int i = 0; i < left.size() && !relocator.isStalled(); i++) {
-        queue(left.get(i), relocator);
-      }
-      if (!relocator.isStalled()) {
-        relocator.finish();
-      }
-      if (relocator.movedBytes() == 0) {
-        Waits.sleep(services.world(), IDLE_PAUSE_MS);
-      } else {
-        lastProgressNs = services.world().nanoTime();
+      if (services.world().nanoTime() - nextPassNs < 0) {
+        Waits.sleep(services.world(), POLL_MS);
+      } else if (!pass(left, policy)) {
+        nextPassNs = services.world().nanoTime() + STALL_PAUSE.toNanos();
       }
     }
+  }
+
+  /**
+   * Copies the data of the files, and leaves a file at a copy that moves nothing. Returns whether
+   * any moved.
+   */
+  private boolean pass(List<Long> inodes, Policy policy) throws AshlarException {
+    Relocator relocator = new Relocator(services, policy, false, this::copied);
+    for (long inode : inodes) {
+      queue(inode, relocator);
+    }
+    relocator.finish();
+    if (relocator.movedBytes() > 0) {
+      lastProgressNs = services.world().nanoTime();
+    }
+    return relocator.movedBytes() > 0;
   }
 
   private void queue(long inode, Relocator relocator) throws AshlarException {
@@ -125,13 +136,14 @@ public final class Reencoder {
             0,
             extent -> !extent.chunk().policy().equals(policy));
     try {
+      int stalls = relocator.stalls();
       for (List<Extent> run = scanner.next();
-          !run.isEmpty() && !relocator.isStalled();
+          !run.isEmpty() && relocator.stalls() == stalls;
           run = scanner.next()) {
         relocator.add(run);
       }
     } catch (AshlarException e) {
-      ignoreIfDeleted(e);
+      ignoreIfDeleted(e, inode);
     }
   }
 
@@ -160,7 +172,7 @@ public final class Reencoder {
           bytes += file.usage().foreignBytes();
         }
       } catch (AshlarException e) {
-        ignoreIfDeleted(e);
+        ignoreIfDeleted(e, inode);
       }
     }
     if (bytes < leftBytes) {
@@ -178,8 +190,8 @@ public final class Reencoder {
     progress.update(doneBytes, totalBytes);
   }
 
-  static void ignoreIfDeleted(AshlarException e) throws AshlarException {
-    if (e.code() != ErrorCode.NOT_FOUND) {
+  static void ignoreIfDeleted(AshlarException e, long inode) throws AshlarException {
+    if (!e.isMissing(inode)) {
       throw e;
     }
   }

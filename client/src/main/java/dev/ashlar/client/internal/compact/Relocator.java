@@ -61,7 +61,7 @@ final class Relocator {
   private boolean mayNarrow;
   private long batchBytes;
   private long movedBytes;
-  private boolean stalled;
+  private int stalls;
   private @Nullable AshlarException readFailure;
 
   /**
@@ -91,9 +91,9 @@ final class Relocator {
     return movedBytes;
   }
 
-  /** Whether the last copy moved nothing: its bytes were gone, or only a master may move them. */
-  boolean isStalled() {
-    return stalled;
+  /** The copies that moved nothing: their bytes were gone, or only a master may move them. */
+  int stalls() {
+    return stalls;
   }
 
   /** Queues extents that fit into one chunk and are to be adjacent in it. */
@@ -187,9 +187,12 @@ final class Relocator {
               scratch.inode(), scratch.epoch(), target.chunks(), copy.moves(target.extents()));
       long moved = services.masters().submit(relocate, ExtentReply.Relocated.class).bytes();
       movedBytes += moved;
-      stalled = moved == 0;
+      if (moved == 0) {
+        stalls++;
+        return;
+      }
     }
-    onCopied.accept(stalled ? 0 : copy.length);
+    onCopied.accept(copy.length);
   }
 
   /** A narrow chunk has all its parity, so it is better than a wide one that lacks blocks. */

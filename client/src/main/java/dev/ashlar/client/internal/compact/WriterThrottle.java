@@ -79,7 +79,7 @@ public final class WriterThrottle implements MutableFile.Throttle {
             extent -> extent.length() < large && !extent.chunk().shared());
     Relocator relocator = new Relocator(services, policy, false, _ -> {}).allowNarrow();
     long merged = 0;
-    while (merged < goal && !relocator.isStalled()) {
+    while (merged < goal && relocator.stalls() == 0) {
       List<Extent> run = scanner.next();
       if (run.isEmpty()) {
         cursor = 0;
