@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,7 +18,6 @@ import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.http.HttpServer;
-import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -37,6 +37,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -54,8 +55,9 @@ class SharedTreeTest {
   private static final Duration DURATION = Duration.ofMinutes(Long.getLong("ashlar.minutes", 1));
   private static final String WRITE_BACK = "mount --writeback";
 
-  /** Generous, because the documented half second is not asserted here. */
-  private static final Duration MOUNT_LAG = Duration.ofSeconds(5);
+  /** The words of each interface for a failure, which no prediction covers. */
+  private static final Pattern FAILURE =
+      Pattern.compile("Input/output error|Stale file handle|No master|may or may not|met a bug");
 
   /** A run goes on until all cases have occurred, but for no more steps than this. */
   private static final int MAX_STEPS_TO_COVER = 500;
@@ -197,7 +199,10 @@ class SharedTreeTest {
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
     } else {
-      history.add("    " + assertThrows(IOException.class, () -> call.actor().driver().apply(op)));
+      IOException refusal = assertThrows(IOException.class, () -> call.actor().driver().apply(op));
+      history.add("    " + refusal);
+      assertFalse(
+          FAILURE.matcher(refusal.toString()).find(), "the call failed instead of being refused");
     }
     call.prediction().effect().run();
     if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
@@ -215,17 +220,13 @@ class SharedTreeTest {
     for (Actor reader : readers) {
       if (asked.add(reader.name())) {
         history.add("  reading through " + reader);
-        if (reader.isMount()) {
-          Await.until("the mount shows the model", MOUNT_LAG, () -> showsModel(reader));
-        } else {
-          showsModel(reader);
-        }
+        requireModel(reader);
         history.removeLast();
       }
     }
   }
 
-  private boolean showsModel(Actor reader) throws IOException {
+  private void requireModel(Actor reader) throws IOException {
     Map<String, String> expected = new TreeMap<>(model.view());
     expected.remove("");
     Map<String, String> shown = reader.driver().view(model.roots());
@@ -235,6 +236,5 @@ class SharedTreeTest {
       expected.entrySet().removeAll(shown.entrySet());
       throw new IOException("It shows " + surplus + " instead of " + expected);
     }
-    return true;
   }
 }

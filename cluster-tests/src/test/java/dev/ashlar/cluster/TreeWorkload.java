@@ -23,9 +23,6 @@ final class TreeWorkload {
 
   /** One interface with one identity. */
   record Actor(String name, Access access, TreeDriver driver) {
-    boolean isMount() {
-      return name.startsWith("mount");
-    }
 
     @Override
     public String toString() {
@@ -61,10 +58,7 @@ final class TreeWorkload {
     return missing;
   }
 
-  /**
-   * The actors that may make each call of the next step. A mount only starts a step, because its
-   * cache may lag behind the calls of others.
-   */
+  /** The actors that may make each call of the next step: one interface at first, and then any. */
   List<List<Actor>> step() {
     List<String> names = new ArrayList<>(actors.stream().map(Actor::name).distinct().toList());
     // Half of the steps go to an interface with missing cases.
@@ -73,9 +67,9 @@ final class TreeWorkload {
     }
     String name = pick(names);
     List<Actor> first = actors.stream().filter(actor -> actor.name.equals(name)).toList();
-    List<Actor> others = actors.stream().filter(actor -> !actor.isMount()).toList();
+
     List<List<Actor>> step = new ArrayList<>(Collections.nCopies(1 + random.nextInt(8), first));
-    step.addAll(Collections.nCopies(random.nextInt(5), others));
+    step.addAll(Collections.nCopies(random.nextInt(5), actors));
     return step;
   }
 
