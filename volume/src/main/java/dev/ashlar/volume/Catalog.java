@@ -215,7 +215,9 @@ final class Catalog {
           fs.unlink(directory(), entry.name());
         }
       } catch (AshlarException e) {
-        rethrowUnlessMissing(e);
+        if (!e.isMissing(entry.attr().inode())) {
+          throw e;
+        }
       }
     }
   }

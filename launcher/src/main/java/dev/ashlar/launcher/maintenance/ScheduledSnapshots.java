@@ -46,7 +46,7 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
   private final AshlarFileSystem files;
   private final World world;
   private final Volumes volumes;
-  private final FairShares<Schedule> turns = new FairShares<>(s -> s.path() + "/" + s.volume());
+  private final FairShares<Schedule> turns = new FairShares<>(ScheduledSnapshots::place);
   private final Map<Schedule, Long> dueMs = new HashMap<>();
   private final Map<Schedule, Exception> failures = new HashMap<>();
 
@@ -87,6 +87,11 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
     failures.forEach(
         (s, e) -> named.put(s.volume().isEmpty() ? s.path() : "volume " + s.volume(), e));
     return named;
+  }
+
+  /** The masters shorten very deep paths. All of those count as one entry of the root. */
+  private static String place(Schedule schedule) {
+    return schedule.path().startsWith("/") ? schedule.path() + "/" + schedule.volume() : "/...";
   }
 
   private void follow(Schedule schedule, long nowMs) {

@@ -141,7 +141,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
   private void requireReadable(long inode, long version) {
     if (hides(files -> files.contains(inode))) {
       throw version == ExtentCommand.LATEST
-          ? notFound(inode)
+          ? Refusal.noSuchInode(inode)
           : new Refusal(
               ErrorCode.VERSION_GONE,
               "Version "
@@ -154,11 +154,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
 
   private void requireNotStaged(long inode) {
     if (hides(files -> files.mayBeStaged(inode))) {
-      throw notFound(inode);
+      throw Refusal.noSuchInode(inode);
     }
-  }
-
-  private static Refusal notFound(long inode) {
-    return new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": no such file or directory");
   }
 }

@@ -87,7 +87,6 @@ final class Sessions {
   }
 
   private static Message execute(Changes changes, ClientCommand c) {
-
     Footprint footprint = Footprints.of(c.command());
     footprint.changed().forEach(TreeGuard::requireLive);
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());

@@ -80,7 +80,8 @@ public sealed interface ExtentReply extends MasterReply.Content {
       ErrorReply refusal = outcomes.get(index).refusal();
       return refusal == null || index >= reasons.length
           ? refusal
-          : new TypedError(refusal.code(), refusal.detail(), reasons[index], "");
+          : new TypedError(
+              refusal.code(), refusal.detail(), reasons[index], refusal.exception().argument());
     }
 
     /** The reply to a commit that is not a pack. */

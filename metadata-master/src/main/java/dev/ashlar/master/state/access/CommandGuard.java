@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the command of a restricted caller in the same transaction that applies it. The switch has
- * no * default, so a new command does not compile until it has a rule.
+ * no default, so a new command does not compile until it has a rule.
  *
  * <p>A lease is like a file descriptor: permission is checked when it is granted. Commands under a
  * lease can name only the chunks that were staged under it.

@@ -10,7 +10,9 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles.File;
+import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
+import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
 import dev.ashlar.protocol.message.PosixReply;
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * later.
  */
 record PackSteps(Changes c, DirectoryEntries names, long client) {
+  /** At each end of the text of a refusal. */
+  private static final int KEPT_CHARACTERS = 300;
+
   /** Commits one file, or refuses it without a change. */
   interface FileCommit {
     @Nullable Attr apply(File file);
@@ -49,7 +54,9 @@ record PackSteps(Changes c, DirectoryEntries names, long client) {
         }
       } catch (Refusal refusal) {
         reasons[outcomes.size()] = refusal.reply().reasonNumber();
-        outcomes.add(new PackedOutcome(null, refusal.reply().withoutReason()));
+        outcomes.add(
+            new PackedOutcome(
+                null, stepwise ? shortened(refusal.reply()) : refusal.reply().withoutReason()));
       }
       if (stepwise || i == pack.files().size() - 1) {
         ChangeLog.recordPack(c, client, modified, names.takeChanges());
@@ -67,6 +74,18 @@ record PackSteps(Changes c, DirectoryEntries names, long client) {
             null,
             pack.done().next(),
             c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
+  }
+
+  /** Each step stores the outcomes again, and a refusal may name a very long path. */
+  private static ErrorReply shortened(Failure refusal) {
+    String detail = refusal.detail();
+    if (detail.codePointCount(0, detail.length()) > 2 * KEPT_CHARACTERS) {
+      detail =
+          detail.substring(0, detail.offsetByCodePoints(0, KEPT_CHARACTERS))
+              + "..."
+              + detail.substring(detail.offsetByCodePoints(detail.length(), -KEPT_CHARACTERS));
+    }
+    return new ErrorReply(refusal.code(), detail);
   }
 
   private void suspend(Continuation.CommitPack pack, int next, FilesCommitted done) {

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * stay shared, holes stay holes, and a range that was overwritten meanwhile is left alone.
  *
  * <p>The masters cannot verify a copy. A client therefore moves only bytes that it could overwrite,
- * and that no snapshot, clone or earlier version shares.
+ * and that no snapshot or clone shares.
  */
 public final class Relocation {
   private static final int PAGE = 1_024;
@@ -232,7 +232,7 @@ public final class Relocation {
     return whole;
   }
 
-  /** Whether anything but the present version of one file may read an extent. */
+  /** Whether a snapshot or a clone may have an extent, or no present version has it. */
   private boolean isShared(long inode, ExtentRow extent) {
     return !extent.isCurrent()
         || c.inode(inode) == null

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -46,11 +45,7 @@ public final class Inodes {
   public static InodeRow existing(Tables t, long inode) {
     InodeRow row = t.inode(inode);
     if (row == null) {
-      throw new Refusal(
-          ErrorCode.NOT_FOUND,
-          ErrorReason.NO_SUCH_INODE,
-          Long.toString(inode),
-          "inode " + inode + ": no such file or directory");
+      throw Refusal.noSuchInode(inode);
     }
     return row;
   }

@@ -34,6 +34,14 @@ public final class Refusal extends RuntimeException {
     return new Refusal(ErrorCode.NOT_FOUND, ErrorReason.NO_SUCH_NAME, "", message);
   }
 
+  public static Refusal noSuchInode(long inode) {
+    return new Refusal(
+        ErrorCode.NOT_FOUND,
+        ErrorReason.NO_SUCH_INODE,
+        Long.toString(inode),
+        "inode " + inode + ": no such file or directory");
+  }
+
   public TypedError reply() {
     return new TypedError(code, String.valueOf(getMessage()), reason, argument);
   }
