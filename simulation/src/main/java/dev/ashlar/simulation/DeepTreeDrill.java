@@ -13,7 +13,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 final class DeepTreeDrill {
   private static final int DEPTH = 24;
-  private static final int WIDTH = 16;
+  private static final int WIDTH = 48;
 
   private DeepTreeDrill() {}
 
