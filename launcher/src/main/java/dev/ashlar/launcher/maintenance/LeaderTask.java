@@ -20,7 +20,6 @@ import org.jspecify.annotations.NullMarked;
 /** Runs a periodic background job while the local master leads, as a client of its own cluster. */
 @NullMarked
 public final class LeaderTask implements AutoCloseable {
-
   /** The job for one term of leadership. */
   @FunctionalInterface
   public interface Rounds {

@@ -17,11 +17,8 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.protocol.security.IdentityRole;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -72,10 +69,7 @@ public final class Changes extends Tables {
   private @Nullable Caller caller;
   private @Nullable IdentityRole role;
   private int spillAt = MAX_HELD_CHUNKS;
-  private int budget;
-  private int spentReads;
-  private final Set<Long> changedDirectories = new HashSet<>();
-  private final Deque<Long> unchargedDirectories = new ArrayDeque<>();
+  private final WorkBudget budget;
   private Continuation.Owner owner = Continuation.Owner.NONE;
   private boolean unfinished;
 
@@ -89,7 +83,7 @@ public final class Changes extends Tables {
     stored = new Tables(txn, true, reads());
     writer = new CopyOnWrite(txn, Tables.plain(txn));
     this.oldRows = oldRows;
-    this.budget = budget;
+    this.budget = new WorkBudget(budget);
     this.txn = txn;
     before = header();
     level = before.level();
@@ -143,7 +137,7 @@ public final class Changes extends Tables {
    * process. Entries below level 4 were written without a bound and must replay that way.
    */
   public int budget() {
-    return isBounded() ? Math.max(0, budget) : Integer.MAX_VALUE;
+    return isBounded() ? budget.left() : Integer.MAX_VALUE;
   }
 
   public boolean isBounded() {
@@ -151,7 +145,7 @@ public final class Changes extends Tables {
   }
 
   public void spend(int units) {
-    budget -= isBounded() ? units : 0;
+    budget.spend(isBounded() ? units : 0);
   }
 
   /**
@@ -159,21 +153,9 @@ public final class Changes extends Tables {
    * update above the changed inodes. Commands call this between their items.
    */
   public void spendReads() {
-    if (level < FeatureLevel.READ_BUDGET) {
-      return;
+    if (level >= FeatureLevel.READ_BUDGET) {
+      budget.spendReads(this);
     }
-    while (budget > unspentReads() && !unchargedDirectories.isEmpty()) {
-      for (InodeRow at = inode(unchargedDirectories.pop()); at != null; at = inode(at.parent())) {
-        reads().count(3);
-      }
-    }
-    int units = unspentReads();
-    spentReads += units;
-    spend(units);
-  }
-
-  private int unspentReads() {
-    return (int) (reads().rows() / ReadMeter.ROWS_PER_UNIT) - spentReads;
   }
 
   /** The command that this entry works for. */
@@ -577,9 +559,7 @@ public final class Changes extends Tables {
 
   public void putInode(InodeRow row) {
     inodes.put(row.attr().inode(), Optional.of(row));
-    if (row.parent() != 0 && changedDirectories.add(row.parent())) {
-      unchargedDirectories.push(row.parent());
-    }
+    budget.changedIn(row.parent());
   }
 
   public void removeInode(long inode) {
