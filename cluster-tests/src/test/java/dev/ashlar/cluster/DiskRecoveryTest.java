@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -159,6 +160,30 @@ class DiskRecoveryTest {
         assertEquals(
             List.of("disk"),
             fs.snapshots().schedules().stream().map(TreeReply.Schedule::volume).toList());
+      }
+    }
+  }
+
+  @Test
+  void newLeaderKeepsThePinWhileTheDisksHaveNotReported() throws IOException {
+    try (InProcessCluster cluster = new InProcessCluster(dir.resolve("cluster"), 1, 3)) {
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        FixtureFiles.put(fs, "old", FixtureFiles.bytes(1, 1 << 20), "");
+        cluster.run("metadata", "backup", dir.resolve("backup").toString()).mustSucceed();
+        fs.unlink(Attr.ROOT, "old");
+        InProcessCluster.await("the pinned space", () -> fs.admin().protection().pinnedBytes() > 0);
+        List.of(1, 2, 3).forEach(cluster::stopServer);
+        cluster.stopMasters();
+        cluster.startMaster(1);
+        InProcessCluster.await(
+            "the leader's duties",
+            () ->
+                fs.admin().health().reasons().stream()
+                    .anyMatch(reason -> reason.code().startsWith("DATA_")));
+        cluster.start();
+        assertTrue(fs.admin().protection().pinnedBytes() > 0);
+        assertFalse(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
       }
     }
   }

@@ -318,7 +318,17 @@ public final class Leader {
 
   private boolean isShortOfSpace(Topology topology) {
     MasterReply.Space space = topology.space(liveness);
-    return space.usableFreeBytes() < space.usableBytes() / 20;
+    return space.usableFreeBytes() < space.usableBytes() / 20 && hasFullDisk(topology);
+  }
+
+  /** Absent disks have no usable space either, but giving up data does not bring them back. */
+  private boolean hasFullDisk(Topology topology) {
+    return liveness.awaitedServers().isEmpty()
+        && topology.disks().keySet().stream()
+            .map(SpaceReserve.excludedFrom(liveness)::disk)
+            .anyMatch(disk ->
+                disk.health().readable()
+                    && (!disk.writable() || disk.freeBytes() < disk.capacityBytes() / 10));
   }
 
   /** Extends leases and heartbeat deadlines by the time for which this process was paused. */
@@ -415,7 +425,9 @@ public final class Leader {
     try {
       return withPlacement(command, acceptsNarrow);
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NO_SPACE && backups.canFreeSpace()) {
+      if (e.code() == ErrorCode.NO_SPACE
+          && hasFullDisk(metadata.topology())
+          && backups.canFreeSpace()) {
         throw new AshlarException(
             ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
       }
