@@ -284,18 +284,34 @@ class PermissionsTest {
             inode, clone.epoch(), 0, secret, ExtentCommand.LATEST, 0, 100, true));
     long shared = firstChunk(secret);
     for (Caller caller : List.of(ALICE, APP)) {
-      MasterReply.Opened scratch = stage(caller);
-      ChunkPlace copy = scratch.chunks().getFirst();
-      ok(
-          caller,
-          new ExtentCommand.Relocate(
-              scratch.attr().inode(),
-              scratch.epoch(),
-              List.of(w.sealed(copy, 100, 0)),
-              List.of(new ExtentCommand.Move(GROUP, shared, 1, 0, 100, 0, 0))));
+      relocate(caller, shared);
       assertEquals(shared, firstChunk(secret));
-      assertEquals(caller.equals(APP) ? copy.chunk() : shared, firstChunk(inode));
+      assertEquals(shared, firstChunk(inode), "clones share it");
     }
+  }
+
+  @Test
+  void relocationNeedsWritePermission() {
+    long file = w.file(app, "file", 1, GROUP);
+    long old = firstChunk(file);
+    for (Caller caller : List.of(ALICE, APP)) {
+      long copy = relocate(caller, old);
+      assertEquals(caller.equals(APP) ? copy : old, firstChunk(file));
+    }
+  }
+
+  /** Returns the chunk that has the copy. */
+  private long relocate(Caller caller, long chunk) {
+    MasterReply.Opened scratch = stage(caller);
+    ChunkPlace copy = scratch.chunks().getFirst();
+    ok(
+        caller,
+        new ExtentCommand.Relocate(
+            scratch.attr().inode(),
+            scratch.epoch(),
+            List.of(w.sealed(copy, 100, 0)),
+            List.of(new ExtentCommand.Move(GROUP, chunk, 1, 0, 100, 0, 0))));
+    return copy.chunk();
   }
 
   @Test
