@@ -80,6 +80,9 @@ public final class BackupSource implements AutoCloseable {
     if (view != null && view.page.page() == number) {
       return view.page;
     }
+    if (view != null && view.page.last() && number == 0) {
+      view = null; // the backup is read again
+    }
     if (view == null ? number != 0 : view.page.last() || number != view.page.page() + 1) {
       throw new AshlarException(
           ErrorCode.CONFLICT,

@@ -89,6 +89,13 @@ final class BackupTest {
   }
 
   @Test
+  void finishedBackupCanBeReadAgainUnderItsId() throws IOException {
+    fill(1000, 1000);
+    BackupInfo first = BackupFile.write(file, this::page);
+    assertEquals(first, BackupFile.write(file, this::page));
+  }
+
+  @Test
   void otherFilesAreNotOverwritten() throws IOException {
     Files.writeString(file, "notes");
     assertThrows(AshlarException.class, () -> BackupFile.write(file, this::page));
