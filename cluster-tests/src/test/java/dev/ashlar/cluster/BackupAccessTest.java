@@ -126,7 +126,7 @@ class BackupAccessTest {
         client.admin().scanContent(ExtentRequest.ScanContent.all(100)).files().stream()
             .noneMatch(file -> file.attr().inode() == inode));
     assertTrue(
-        client.admin().scanFiles(new MasterRequest.ScanFiles(0, 100, 0, 0)).files().stream()
+        client.admin().scanFiles(new MasterRequest.ScanFiles(inode - 1, 1, 0, 0)).files().stream()
             .allMatch(file -> file.attr().inode() != inode || file.chunks().isEmpty()));
 
     BlockPlace block = chunk.blocks().getFirst();
