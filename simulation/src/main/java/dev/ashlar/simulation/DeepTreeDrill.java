@@ -15,9 +15,12 @@ final class DeepTreeDrill {
   private static final int DEPTH = 24;
   private static final int WIDTH = 48;
 
+  /** The older snapshots must still exist while the leader cleans up. */
+  private static final long CLEANUP_NS = 10_000_000_000L;
+
   private DeepTreeDrill() {}
 
-  static boolean run(AshlarFileSystem fs) throws AshlarException {
+  static boolean run(AshlarFileSystem fs, SimWorld world) throws AshlarException {
     long[] chain = new long[DEPTH];
     long deep = Attr.ROOT;
     for (int i = 0; i < DEPTH; i++) {
@@ -41,6 +44,7 @@ final class DeepTreeDrill {
       throw new Violation("A pack of files in deep directories is refused");
     }
     fs.snapshots().delete(chain[1], "top");
+    Workload.pause(world, CLEANUP_NS);
     for (int i = 0; i < WIDTH; i++) {
       if (!fs.readdir(fs.snapshots().get(leaves[i], "leaf").root(), "", 1).entries().isEmpty()) {
         throw new Violation("Removing a snapshot has changed an older one");

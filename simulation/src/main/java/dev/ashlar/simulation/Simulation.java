@@ -204,7 +204,7 @@ final class Simulation {
     }
     if (plan.takesSnapshots() && round == plan.rounds() - 1) {
       require("delete the snapshots", cluster.snapshots()::deleteAll);
-      require("change a deep tree", (fs, _) -> DeepTreeDrill.run(fs));
+      require("change a deep tree", DeepTreeDrill::run);
       require("end the pins", (fs, _) -> BackupWorkload.endAllPins(fs));
       awaitHealed(replace);
     }
