@@ -2,6 +2,8 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.QueryFootprint;
+import dev.ashlar.master.state.QueryFootprint.Content;
 import dev.ashlar.master.state.access.PrivateFiles;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
@@ -10,13 +12,16 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.HashMap;
@@ -65,16 +70,15 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
    * it, because it would copy their bytes into chunks that other files share.
    */
   void check(MasterRequest query) {
-    switch (query) {
-      case ExtentRequest.GetExtents m -> requireReadable(m.inode(), m.version());
-      case MasterRequest.GetLayout m -> requireReadable(m.inode(), ExtentCommand.LATEST);
-      case ExtentRequest.InspectChunk m
-          when hides(files -> files.containsChunk(m.group(), m.chunk())) ->
+    switch (QueryFootprint.of(query).content()) {
+      case Content.File m -> requireReadable(m.inode(), m.version());
+      case Content.Chunk m -> {
+        Predicate<PrivateFiles> isPrivate = files -> files.containsChunk(m.group(), m.chunk());
+        if (m.forCompaction() ? test("", isPrivate) : hides(isPrivate)) {
           throw ExtentQueries.unreferenced(m.chunk());
-      case ExtentRequest.GetLiveRanges m
-          when test("", files -> files.containsChunk(m.group(), m.chunk())) ->
-          throw ExtentQueries.unreferenced(m.chunk());
-      default -> {}
+        }
+      }
+      case Content.Named _ -> {}
     }
   }
 
@@ -107,18 +111,69 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
     };
   }
 
-  /** Returns the permitted form of a command. Commands that need a file's lease need no check. */
+  /** Returns the permitted form of a command. */
   Command permit(MasterRequest.Submit s) {
     switch (s.command()) {
       case ExtentCommand.Relocate m -> {
         return withoutPrivateSources(m);
       }
-      case ExtentCommand.CloneRange m when !Authorizer.isDecided(s, metadata) ->
+      case ExtentCommand.CloneRange m -> {
+        if (!Authorizer.isDecided(s, metadata)) {
           requireReadable(m.source(), m.sourceVersion());
+        }
+      }
       case PosixCommand.HoldFile m -> requireNotStaged(m.inode());
       case Command.BreakLease m -> requireNotStaged(m.inode());
       case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
-      default -> {}
+      // These need the lease of the file.
+      case Command.Allocate _,
+          Command.Commit _,
+          Command.CommitPack _,
+          Command.ReleaseLease _,
+          CommitFiles _,
+          ExtentCommand.AllocateChunks _,
+          ExtentCommand.StageEdits _,
+          ExtentCommand.CommitExtents _,
+          JournalCommand.OpenJournal _,
+          PosixCommand.CommitSmallFiles _ -> {}
+      // These neither reveal nor change the content of a file that has no name and no hold.
+      case Command.OpenSession _,
+          Command.CloseSession _,
+          Command.Mkdir _,
+          Command.Mknod _,
+          Command.Symlink _,
+          Command.Create _,
+          Command.Stage _,
+          Command.HardLink _,
+          Command.Unlink _,
+          Command.Rmdir _,
+          Command.Rename _,
+          Command.SetAttr _,
+          Command.SetXattr _,
+          Command.RemoveXattr _,
+          Command.AcquireLease _,
+          Command.Truncate _,
+          PosixCommand.OpenClientLease _,
+          PosixCommand.OpenClientLeaseWithGrace _,
+          PosixCommand.ResumeClientLease _,
+          PosixCommand.CloseClientLease _,
+          PosixCommand.DropHolds _,
+          PosixCommand.UrgeRecall _,
+          PosixCommand.Delegate _,
+          PosixCommand.ReturnDelegation _,
+          PosixCommand.CreateHeld _,
+          PosixCommand.CreateUnnamed _,
+          PosixCommand.MakeSpecial _,
+          PosixCommand.RenameWithWhiteout _,
+          PosixCommand.SetLocks _,
+          ObjectCommand.PutDirectory _,
+          ObjectCommand.Remove _,
+          ObjectCommand.CreateAccessKey _,
+          ObjectCommand.RemoveAccessKey _,
+          TreeCommand.CreateSnapshot _,
+          TreeCommand.DeleteSnapshot _,
+          TreeCommand.SetSchedule _,
+          TreeCommand.SetQuota _ -> {}
     }
     return s.command();
   }
