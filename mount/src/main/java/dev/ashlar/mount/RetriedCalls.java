@@ -5,7 +5,6 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -29,7 +28,10 @@ import org.slf4j.LoggerFactory;
 @NullMarked
 final class RetriedCalls {
   private static final Logger LOG = LoggerFactory.getLogger(RetriedCalls.class);
-  private static final Executor EXPIRY = CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS);
+  private static final Executor EXPIRY =
+      CompletableFuture.delayedExecutor(
+          2, TimeUnit.SECONDS, task -> Thread.ofVirtual().name("mount-retry-expiry").start(task));
+  private static final int MAX_KEPT = 4_096;
   private static final int MAX_LOOKUPS = 100;
 
   private final PosixFileSystem posix;
@@ -51,13 +53,18 @@ final class RetriedCalls {
 
   /** Notes that the kernel will retry the call of the current request. */
   void expect() {
-    remember(threads, FuseCaller.current().pid(), true);
+    if (threads.size() < MAX_KEPT) {
+      remember(threads, FuseCaller.current().pid(), true);
+    }
   }
 
   Attr lookup(long directory, String name) throws AshlarException {
     for (int i = 1; ; i++) {
       Attr attr = posix.lookup(directory, name);
-      if (!threads.containsKey(FuseCaller.current().pid()) || keep(attr) || i == MAX_LOOKUPS) {
+      if (!threads.containsKey(FuseCaller.current().pid())
+          || files.size() + targets.size() >= MAX_KEPT
+          || keep(attr)
+          || i == MAX_LOOKUPS) {
         return attr;
       }
     }
@@ -80,7 +87,7 @@ final class RetriedCalls {
       return true;
     } catch (AshlarException e) {
       LOG.debug("Cannot keep inode {} for a retried call: {}", attr.inode(), e.getMessage());
-      return e.code() != ErrorCode.NOT_FOUND;
+      return !e.isMissing(attr.inode());
     }
   }
 
