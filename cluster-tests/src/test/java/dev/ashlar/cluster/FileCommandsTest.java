@@ -58,6 +58,7 @@ class FileCommandsTest {
             "--port=" + port,
             "--servers=3",
             "--policy=rs-2-1",
+            "--busy",
             "--detach")
         .mustSucceed();
     fs = AshlarFileSystem.connect(ClientConfig.of(address));

@@ -48,6 +48,7 @@ class SecureConsoleTest {
                 "--port=" + port,
                 "--servers=3",
                 "--policy=rs-2-1",
+                "--busy",
                 "--secure",
                 "--detach")
             .mustSucceed()
