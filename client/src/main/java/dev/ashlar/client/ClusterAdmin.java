@@ -82,6 +82,18 @@ public final class ClusterAdmin {
     return masters.query(new MonitorRequest.GetActivity(), MonitorReply.Activity.class);
   }
 
+  /**
+   * Names the failures of a background job in health, until its next report and for at most half an
+   * hour. Needs credentials without limits.
+   */
+  public void reportJob(String job, List<String> failures) throws AshlarException {
+    var _ =
+        masters.query(
+            new MonitorRequest.ReportJob(
+                job, failures.stream().limit(MonitorRequest.ReportJob.MAX_FAILURES).toList()),
+            MasterReply.Done.class);
+  }
+
   /** Returns one page of the files that would be unreadable without these disks. */
   public RiskPage risk(long[] lostDisks, RiskPage.Cursor from) throws AshlarException {
     return masters

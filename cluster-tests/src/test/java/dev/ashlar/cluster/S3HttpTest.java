@@ -99,10 +99,15 @@ class S3HttpTest {
 
   private static S3Gateway gateway(SslContext tls, Duration expiry, HttpServer.Limits limits)
       throws IOException {
+    return gateway("/buckets", tls, expiry, limits);
+  }
+
+  private static S3Gateway gateway(
+      String root, SslContext tls, Duration expiry, HttpServer.Limits limits) throws IOException {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     return new S3Gateway(
         fs,
-        new S3Gateway.Settings(address, "/buckets", DOMAIN, tls, expiry, limits),
+        new S3Gateway.Settings(address, root, DOMAIN, tls, expiry, limits),
         () -> Instant.now().plus(clockOffset),
         (_, _, _, _) -> {});
   }
@@ -441,6 +446,29 @@ class S3HttpTest {
           "the parts are gone", () -> fs.resolve("/buckets/.s3-uploads").attr().size() == 0);
     }
     assertEquals(List.of(), s3.listMultipartUploads(b -> b.bucket(bucket)).uploads());
+  }
+
+  @Test
+  void healthNamesEachUploadThatCannotExpire() throws IOException {
+    String first = s3.createMultipartUpload(b -> b.bucket(bucket).key("a")).uploadId();
+    String second = s3.createMultipartUpload(b -> b.bucket(bucket).key("b")).uploadId();
+    long root = fs.resolve("/buckets").attr().inode();
+    fs.snapshots().create(root, "frozen");
+    try (S3Gateway _ =
+        gateway(
+            "/buckets/.snapshots/frozen",
+            null,
+            Duration.ofMillis(100),
+            HttpServer.Limits.DEFAULT)) {
+      InProcessCluster.await(
+          "health names both", () -> healthMentions(first) && healthMentions(second));
+      fs.snapshots().delete(root, "frozen");
+      InProcessCluster.await("health recovers", () -> !healthMentions(first));
+    }
+  }
+
+  private static boolean healthMentions(String text) throws IOException {
+    return fs.admin().health().reasons().stream().anyMatch(r -> r.message().contains(text));
   }
 
   private String put(String name, String text) {

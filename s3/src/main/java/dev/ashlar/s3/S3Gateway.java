@@ -4,6 +4,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.internal.FailureReport;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.KeyCache;
 import dev.ashlar.s3.http.HttpServer;
@@ -13,6 +15,8 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +34,7 @@ public final class S3Gateway implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(S3Gateway.class);
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);
 
+  private final FailureReport report = new FailureReport("upload-expiry");
   private final HttpServer server;
   private final ScheduledExecutorService sweeper;
 
@@ -64,17 +69,30 @@ public final class S3Gateway implements AutoCloseable {
             Thread.ofVirtual().name("s3-upload-expiry").factory());
     var _ =
         sweeper.scheduleWithFixedDelay(
-            () -> expire(new Uploads(storage), clock.instant().minus(settings.uploadExpiry)),
+            () -> expire(storage, clock.instant().minus(settings.uploadExpiry)),
             0,
             Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
             TimeUnit.MILLISECONDS);
   }
 
-  private static void expire(Uploads uploads, Instant before) {
+  private void expire(Storage storage, Instant before) {
+    Map<String, Exception> failures;
     try {
-      uploads.discardIdle("", before);
+      failures = new Uploads(storage).discardIdle("", before);
     } catch (IOException | RuntimeException e) {
-      LOG.warn("Cannot remove abandoned uploads, will retry: {}", e.toString());
+      failures = Map.of(storage.root(), e);
+    }
+    List<HealthReason> reasons = report.update(failures, System.nanoTime());
+    try {
+      storage
+          .fs()
+          .admin()
+          .reportJob(
+              "upload-expiry " + storage.root(),
+              reasons.stream().map(HealthReason::message).toList());
+    } catch (AshlarException | RuntimeException e) {
+      LOG.debug(
+          "Cannot report to health, will retry: {}", e.toString()); // the log has the failures
     }
   }
 

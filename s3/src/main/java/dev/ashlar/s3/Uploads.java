@@ -4,6 +4,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
@@ -195,7 +196,7 @@ record Uploads(Storage storage) {
   /** For a bucket that is gone. What a failure leaves will expire. */
   void discardAll(long bucket) {
     try {
-      discardIdle(bucket + "/", Instant.MAX);
+      var _ = discardIdle(bucket + "/", Instant.MAX);
     } catch (IOException e) {
       LOG.warn(
           "Cannot remove the uploads of a deleted bucket before they expire: {}", e.getMessage());
@@ -204,9 +205,10 @@ record Uploads(Storage storage) {
 
   /**
    * Discards the uploads that have got no part since a time, and the parts of those that have
-   * ended.
+   * ended. Returns the failures by the paths of their uploads.
    */
-  void discardIdle(String prefix, Instant since) throws IOException {
+  Map<String, Exception> discardIdle(String prefix, Instant since) throws IOException {
+    Map<String, Exception> failures = new TreeMap<>();
     long area = area();
     String[] lastUpload = {""};
     scan(
@@ -217,23 +219,31 @@ record Uploads(Storage storage) {
           if (node == null) {
             String upload = item.key().substring(0, item.key().length() - 1);
             if (!upload.equals(lastUpload[0])) {
-              discardOrLog(area, upload);
+              tryDiscard(area, upload, failures);
             }
           } else {
             lastUpload[0] = item.key();
             if (Instant.EPOCH.plusNanos(node.attr().modifiedNs()).isBefore(since)) {
-              discardOrLog(area, item.key());
+              tryDiscard(area, item.key(), failures);
             }
           }
         });
+    return failures;
   }
 
-  /** One upload that cannot be removed must not keep the later ones. */
-  private void discardOrLog(long area, String prefix) {
+  /** One upload that cannot be removed must not keep the later ones. An outage ends the sweep. */
+  private void tryDiscard(long area, String prefix, Map<String, Exception> failures)
+      throws AshlarException {
     try {
       discard(area, prefix);
     } catch (IOException | RuntimeException e) {
-      LOG.warn("Cannot remove the upload {}, will retry: {}", prefix, e.toString());
+      if (e instanceof AshlarException known
+          && (known.code() == ErrorCode.UNAVAILABLE || known.code() == ErrorCode.TIMEOUT)) {
+        throw known;
+      }
+      if (failures.size() < MonitorRequest.ReportJob.MAX_FAILURES) {
+        failures.put(S3Names.path(storage.root()) + "/" + BUCKET + "/" + S3Names.path(prefix), e);
+      }
     }
   }
 

@@ -6,6 +6,7 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.FailureReport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
+import dev.ashlar.master.health.ExternalJobs;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
@@ -66,6 +67,7 @@ public final class HealthMonitor {
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
   private final Map<String, List<HealthReason>> jobs = new ConcurrentSkipListMap<>();
+  private final ExternalJobs externalJobs;
   private long loggedNs;
   private boolean allReported;
   private volatile boolean warm;
@@ -82,6 +84,8 @@ public final class HealthMonitor {
     traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
+    externalJobs = new ExternalJobs(metadata.world()::nanoTime);
+    checks.add(_ -> externalJobs.reasons());
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> jobs.values().stream().flatMap(List::stream).toList());
@@ -107,6 +111,11 @@ public final class HealthMonitor {
   /** Replaces the reasons that a background job has reported. */
   public void reportJob(String job, List<HealthReason> reasons) {
     jobs.put(job, reasons);
+  }
+
+  public MasterReply.Done reportJob(MonitorRequest.ReportJob report) {
+    externalJobs.report(report);
+    return new MasterReply.Done();
   }
 
   /** Adds a source of reasons to every later report. */

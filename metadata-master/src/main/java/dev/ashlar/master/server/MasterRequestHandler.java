@@ -157,6 +157,7 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Administer a -> administer(r, a, node);
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
+      case MonitorRequest.ReportJob job -> pooled(r, () -> leader.health().reportJob(job));
       case MasterRequest.ReportBad b ->
           pooled(
               r,

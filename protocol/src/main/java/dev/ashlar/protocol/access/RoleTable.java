@@ -158,6 +158,7 @@ public final class RoleTable {
         Privilege.WRITE_ALL,
         ObjectCommand.PutDirectory.class,
         ObjectCommand.Remove.class,
+        MonitorRequest.ReportJob.class,
         ObjectRequest.Verify.class);
     require(
         Privilege.ADMIN,

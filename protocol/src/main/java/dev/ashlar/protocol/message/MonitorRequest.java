@@ -1,6 +1,8 @@
 package dev.ashlar.protocol.message;
 
-/** Requests that serve the web console. */
+import java.util.List;
+
+/** Requests that serve health and the web console. */
 public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /**
    * A chunk server's client traffic in bytes per second over the last {@code intervalMs}. Idle
@@ -22,4 +24,13 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    */
   @Tag(2402)
   record GetConsole(boolean login) implements MonitorRequest {}
+
+  /**
+   * Replaces the failures of a job that runs outside the masters. Health shows them for half an
+   * hour. Answered by {@link MasterReply.Done}.
+   */
+  @Tag(4190)
+  record ReportJob(String job, List<String> failures) implements MonitorRequest {
+    public static final int MAX_FAILURES = 100;
+  }
 }

@@ -53,7 +53,7 @@ class RoleTableTest {
       GetState ListBlocks GetActivity ListJournals GetProtection ListFrozenNarrowChunks Find ListObjects
       """;
 
-  private static final String OBJECTS = "PutDirectory Remove Verify ";
+  private static final String OBJECTS = "ReportJob PutDirectory Remove Verify ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test

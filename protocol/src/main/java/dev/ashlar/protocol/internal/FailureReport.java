@@ -1,7 +1,8 @@
-package dev.ashlar.launcher.maintenance;
+package dev.ashlar.protocol.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.HealthReason;
 import java.io.IOException;
 import java.time.Duration;
@@ -19,7 +20,7 @@ import org.slf4j.event.Level;
 
 /** Logs the failures of one job, and turns them into reasons for health. For one thread. */
 @NullMarked
-final class FailureReport {
+public final class FailureReport {
   private static final Logger LOG = LoggerFactory.getLogger(FailureReport.class);
 
   /**
@@ -45,28 +46,31 @@ final class FailureReport {
   private final String job;
   private final Map<String, Long> failingSinceNs = new HashMap<>();
 
-  FailureReport(String job) {
+  public FailureReport(String job) {
     this.job = job;
   }
 
   /**
    * @param failures the items that fail now, by their names; the empty name is the whole job
    */
-  List<HealthReason> update(Map<String, Exception> failures, long nowNs) {
+  public List<HealthReason> update(Map<String, Exception> failures, long nowNs) {
     failingSinceNs.keySet().retainAll(failures.keySet());
     List<HealthReason> reasons = new ArrayList<>();
     new TreeMap<>(failures)
         .forEach((item, e) -> {
           boolean expected = e instanceof IOException;
           boolean temporary =
-              e instanceof AshlarException known && TEMPORARY.contains(known.code());
+              e instanceof AshlarException known
+                  && TEMPORARY.contains(known.code())
+                  && known.reason() != ErrorReason.READ_ONLY_SNAPSHOT;
           String message =
               "The "
                   + job
                   + " job fails"
-                  + (item.isEmpty() ? "" : " for " + printable(item))
+                  + (item.isEmpty() ? "" : " for " + printable(item, MAX_MESSAGE_LENGTH))
                   + ": "
-                  + printable(expected ? String.valueOf(e.getMessage()) : e.toString());
+                  + printable(
+                      expected ? String.valueOf(e.getMessage()) : e.toString(), MAX_MESSAGE_LENGTH);
           Long sinceNs = failingSinceNs.putIfAbsent(item, nowNs);
           if (sinceNs == null) {
             LOG.atLevel(temporary ? Level.INFO : expected ? Level.WARN : Level.ERROR)
@@ -74,21 +78,24 @@ final class FailureReport {
                 .log(message);
           }
           if (!temporary || (sinceNs != null && nowNs - sinceNs > TEMPORARY_LIMIT.toNanos())) {
-            reasons.add(
-                HealthReason.warn(
-                    "JOB_FAILING",
-                    message,
-                    "Remove the cause, or the item. The job retries it, and serves the others meanwhile"));
+            reasons.add(reason(message));
           }
         });
     return reasons;
   }
 
+  public static HealthReason reason(String message) {
+    return HealthReason.warn(
+        "JOB_FAILING",
+        printable(message, 3 * MAX_MESSAGE_LENGTH),
+        "Remove the cause, or the item. The job retries it, and serves the others meanwhile");
+  }
+
   /** Tenants choose the names, which must neither forge lines nor overflow the report. */
-  private static String printable(String text) {
+  private static String printable(String text, int length) {
     StringBuilder shown = new StringBuilder();
     text.codePoints()
-        .limit(MAX_MESSAGE_LENGTH)
+        .limit(length)
         .forEach(c -> shown.appendCodePoint(Character.isISOControl(c) ? '?' : c));
     return shown.toString();
   }
