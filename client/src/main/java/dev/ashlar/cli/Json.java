@@ -177,7 +177,8 @@ public final class Json {
     }
   }
 
-  private static Map<String, @Nullable Object> fields(Record record) {
+  /** The components of a record, in a map that the caller may extend. */
+  public static Map<String, @Nullable Object> fields(Record record) {
     Map<String, @Nullable Object> fields = new LinkedHashMap<>();
     for (RecordComponent component : COMPONENTS.get(record.getClass())) {
       try {

@@ -1,25 +1,32 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -37,6 +44,13 @@ public final class Snapshots {
     void visit(T item) throws IOException;
   }
 
+  /** A hold that ends when it is closed, or soon after its client dies. */
+  @FunctionalInterface
+  public interface Hold extends AutoCloseable {
+    @Override
+    void close();
+  }
+
   private final ClientServices services;
 
   Snapshots(ClientServices services) {
@@ -50,18 +64,174 @@ public final class Snapshots {
 
   /** Freezes a tree atomically, with every acknowledged fsync and all that mounts have queued. */
   public Snapshot create(long directory, String name) throws AshlarException {
+    return create(directory, name, Duration.ZERO);
+  }
+
+  /**
+   * Creates and {@linkplain #lock locks} a snapshot in one step.
+   *
+   * @param lock zero for none
+   */
+  public Snapshot create(long directory, String name, Duration lock) throws AshlarException {
     return create(
         new TreeCommand.CreateSnapshot(
-            directory, name, services.world().secure().nextLong(), true, 0));
+            directory, name, services.world().secure().nextLong(), true, 0),
+        lock);
   }
 
   /** Like {@link #create(long, String)}, with all choices of the command. */
   public Snapshot create(TreeCommand.CreateSnapshot command) throws AshlarException {
-    SnapshotNames.check(command.name());
-    return masters().submit(command, TreeReply.SnapshotPage.class).snapshots().getFirst();
+    return create(command, Duration.ZERO);
   }
 
-  /** Removes a snapshot. Its space comes back in the background, and open files stay readable. */
+  /** Like {@link #create(long, String, Duration)}, with all choices of the command. */
+  public Snapshot create(TreeCommand.CreateSnapshot command, Duration lock) throws AshlarException {
+    SnapshotNames.check(command.name());
+    TreeReply.SnapshotPage created =
+        lock.isZero()
+            ? masters().submit(command, TreeReply.SnapshotPage.class)
+            : mastersWithLocks()
+                .submit(
+                    new TreeCommand.CreateLockedSnapshot(command, millis(lock), ClockReading.NONE),
+                    TreeReply.SnapshotPage.class);
+    return created.snapshots().getFirst();
+  }
+
+  private MasterClient mastersWithLocks() throws AshlarException {
+    FeatureLevel.require(
+        services.level().current(), FeatureLevel.SNAPSHOT_LOCKS, "Locking or holding a snapshot");
+    return services.masters();
+  }
+
+  /** Saturates, so that the masters refuse an excessive term. */
+  private static long millis(Duration term) {
+    return TimeUnit.MILLISECONDS.convert(term);
+  }
+
+  /**
+   * Keeps everybody from removing or changing a snapshot for a term from now. Fails with the reason
+   * SNAPSHOT_LOCKED if its lock would be shortened. Locks and holds need feature level 5.
+   */
+  public void lock(long directory, String name, Duration term) throws AshlarException {
+    mastersWithLocks()
+        .submit(
+            new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE),
+            MasterReply.Done.class);
+  }
+
+  /** Fails unless the cluster allows these credentials a lock of this term. Zero always passes. */
+  public void checkLockTerm(Duration term) throws AshlarException {
+    if (!term.isZero()) {
+      mastersWithLocks()
+          .query(new SecurityRequest.CheckLockTerm(millis(term)), MasterReply.Done.class);
+    }
+  }
+
+  /**
+   * Keeps a snapshot from being removed until the holder is released.
+   *
+   * @param note the holder's own text of up to 512 bytes; repeating the call replaces it
+   */
+  public void hold(long directory, String name, String holder, String note) throws AshlarException {
+    mastersWithLocks()
+        .submit(
+            new TreeCommand.HoldSnapshot(directory, name, holder, note), MasterReply.Done.class);
+  }
+
+  /** Ends a hold. Returns false if there is no such hold or snapshot. */
+  public boolean release(long directory, String name, String holder) throws AshlarException {
+    try {
+      mastersWithLocks()
+          .submit(new TreeCommand.ReleaseSnapshot(directory, name, holder), MasterReply.Done.class);
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /**
+   * Holds a snapshot while it is being sent, for which read-only credentials suffice. Holds nothing
+   * below feature level 5, in a read-only cluster, or if the credentials cover only a part of it.
+   */
+  public Hold holdWhileOpen(long directory, String name) throws AshlarException {
+    ClientLease lease = new ClientLease(services, Duration.ZERO);
+    try {
+      if (services.level().atLeast(FeatureLevel.SNAPSHOT_LOCKS)) {
+        lease.call(epoch ->
+            services
+                .masters()
+                .submit(
+                    new TreeCommand.HoldSnapshotForSend(directory, name, epoch),
+                    MasterReply.Done.class));
+      }
+    } catch (AshlarException e) {
+      lease.close();
+      if (e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+    }
+    return lease::close;
+  }
+
+  /** The locks and holds of a directory's snapshots, by the names of those that have any. */
+  public Map<String, TreeReply.Protection> protections(long directory) throws AshlarException {
+    Map<String, TreeReply.Protection> byName = new TreeMap<>();
+    listProtections(directory).forEach(protection -> byName.put(protection.name(), protection));
+    return byName;
+  }
+
+  /** The locks and holds of those listed snapshots that have any. */
+  public Map<Snapshot, TreeReply.Protection> protections(List<Snapshot> listed)
+      throws AshlarException {
+    Map<String, Snapshot> byKey = new HashMap<>();
+    listed.forEach(snapshot -> byKey.put(snapshot.directory() + "/" + snapshot.name(), snapshot));
+    boolean one = listed.stream().map(Snapshot::directory).distinct().count() == 1;
+    Map<Snapshot, TreeReply.Protection> found = new HashMap<>();
+    for (TreeReply.Protection each : listProtections(one ? listed.getFirst().directory() : 0)) {
+      Snapshot snapshot = byKey.get(each.directory() + "/" + each.name());
+      if (snapshot != null) {
+        found.put(snapshot, each);
+      }
+    }
+    return found;
+  }
+
+  /** The locks and holds of all snapshots in the cluster, those of volumes included. */
+  public List<TreeReply.Protection> protections() throws AshlarException {
+    return listProtections(0);
+  }
+
+  private List<TreeReply.Protection> listProtections(long directory) throws AshlarException {
+    List<TreeReply.Protection> all = new ArrayList<>();
+    byte[] cursor = {};
+    for (boolean more = services.level().atLeast(FeatureLevel.SNAPSHOT_LOCKS);
+        more;
+        more = cursor.length > 0) {
+      TreeReply.ProtectionPage page =
+          services
+              .masters()
+              .query(
+                  new TreeRequest.ListProtections(directory, cursor),
+                  TreeReply.ProtectionPage.class);
+      all.addAll(page.protections());
+      cursor = page.next();
+    }
+    return all;
+  }
+
+  /** Whether a lock or a hold caused a failure. */
+  public static boolean isProtected(AshlarException failure) {
+    return ErrorReason.SNAPSHOT_LOCKED.isCauseOf(failure)
+        || ErrorReason.SNAPSHOT_HELD.isCauseOf(failure);
+  }
+
+  /**
+   * Removes a snapshot that is neither locked nor held. Its space comes back in the background, and
+   * open files stay readable.
+   */
   public void delete(long directory, String name) throws AshlarException {
     masters().submit(new TreeCommand.DeleteSnapshot(directory, name), MasterReply.Done.class);
   }

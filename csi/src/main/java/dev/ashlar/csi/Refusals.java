@@ -1,6 +1,7 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.cli.Program;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import io.grpc.Status;
@@ -48,7 +49,10 @@ final class Refusals {
           case NOT_FOUND -> Status.NOT_FOUND;
           case INVALID, NAME_TOO_LONG -> Status.INVALID_ARGUMENT;
           case TOO_LARGE -> Status.OUT_OF_RANGE;
-          case PERMISSION -> Status.PERMISSION_DENIED;
+          case PERMISSION ->
+              failure instanceof AshlarException e && Snapshots.isProtected(e)
+                  ? Status.FAILED_PRECONDITION
+                  : Status.PERMISSION_DENIED;
           case NO_SPACE -> Status.RESOURCE_EXHAUSTED;
           case EXISTS, CONFLICT -> Status.ABORTED;
           case LEASE_LOST, NOT_EMPTY, UNSUPPORTED_VERSION -> Status.FAILED_PRECONDITION;

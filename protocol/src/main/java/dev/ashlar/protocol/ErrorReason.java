@@ -22,7 +22,11 @@ public enum ErrorReason {
   /** NOT_FOUND: the name, path or key that the request gave does not exist. */
   NO_SUCH_NAME,
   /** NOT_FOUND: the inode whose number is the argument does not exist. */
-  NO_SUCH_INODE;
+  NO_SUCH_INODE,
+  /** PERMISSION: the change would remove or alter a locked snapshot, or shorten its lock. */
+  SNAPSHOT_LOCKED,
+  /** PERMISSION: the change would remove a snapshot that is held. */
+  SNAPSHOT_HELD;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

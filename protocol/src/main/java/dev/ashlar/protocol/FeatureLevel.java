@@ -29,6 +29,9 @@ public final class FeatureLevel {
   /** The change log has every change of an object. */
   public static final int OBJECT_EVENTS = 5;
 
+  /** Snapshots can be locked and held. */
+  public static final int SNAPSHOT_LOCKS = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

@@ -42,7 +42,9 @@ final class Cluster {
           Duration.ofSeconds(60),
           Duration.ofMinutes(10),
           Duration.ofMinutes(5),
-          0);
+          0,
+          Timing.DEFAULT.maxLock(),
+          Timing.DEFAULT.maxLimitedLock());
 
   /** The scrub period. */
   static final Duration SCRUB = Duration.ofMinutes(4);

@@ -1,6 +1,7 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -14,7 +15,9 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -65,6 +68,16 @@ final class Catalog {
     return resolve(DIRECTORY + "/" + name);
   }
 
+  /** Like {@link #find}, but does not follow a symbolic link. */
+  Optional<Attr> entry(VolumeName name) throws AshlarException {
+    try {
+      return Optional.of(fs.lookup(directory(), name.toString()));
+    } catch (AshlarException e) {
+      rethrowUnlessMissing(e);
+      return Optional.empty();
+    }
+  }
+
   /** Like {@link #find}, but a snapshot may also be one of a directory above the logs. */
   private Optional<Attr> findAnywhere(VolumeName name) throws AshlarException {
     Optional<Attr> found = find(name);
@@ -93,6 +106,47 @@ final class Catalog {
                     + " does not exist; see 'ashlar volume "
                     + (name.isSnapshot() ? "info " + name.volume() : "list")
                     + "'"));
+  }
+
+  /** The directory that has the log of a snapshot, which must be the volume's own. */
+  long directoryOf(VolumeName snapshot) throws AshlarException {
+    Volumes.requireKind(snapshot, true);
+    if (SnapshotIds.isFrozen(get(snapshot).inode())) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          snapshot.title()
+              + " is part of the snapshot of a directory; see 'ashlar snapshot list' and 'ashlar snapshot rm'");
+    }
+    return directory();
+  }
+
+  /** The locks and holds of the snapshots of all volumes. */
+  Map<VolumeName, TreeReply.Protection> protections() throws AshlarException {
+    Map<VolumeName, TreeReply.Protection> found = new LinkedHashMap<>();
+    Optional<Attr> directory = resolve(DIRECTORY);
+    if (directory.isPresent()) {
+      fs.snapshots()
+          .protections(directory.get().inode())
+          .forEach((name, protection) ->
+              VolumeName.tryParse(name)
+                  .filter(VolumeName::isSnapshot)
+                  .ifPresent(snapshot -> found.put(snapshot, protection)));
+    }
+    return found;
+  }
+
+  /** Holds a snapshot of a volume, or the snapshot of the directory that it is part of. */
+  Snapshots.Hold holdWhileOpen(VolumeName snapshot) throws AshlarException {
+    if (!SnapshotIds.isFrozen(get(snapshot).inode())) {
+      return fs.snapshots()
+          .holdWhileOpen(fs.resolve(DIRECTORY).attr().inode(), snapshot.toString());
+    }
+    String nearest =
+        String.join("/", DIRECTORY, SnapshotIds.DIRECTORY, snapshot.snapshot(), snapshot.volume());
+    return fs.snapshots()
+        .holdWhileOpen(
+            resolve(nearest).isPresent() ? fs.resolve(DIRECTORY).attr().inode() : Attr.ROOT,
+            snapshot.snapshot());
   }
 
   void requireAbsent(VolumeName name) throws AshlarException {

@@ -29,7 +29,7 @@ record ClientRegistry(Catalog catalog) {
   /** Changes with every forced detach. */
   static final String DETACHED = "system.volume.detached";
 
-  private static final String PREFIX = "system.volume.clients.";
+  private static final String PREFIX = VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX;
   private static final int MAX_GATEWAYS = 1024;
 
   static String attribute(long lock) {

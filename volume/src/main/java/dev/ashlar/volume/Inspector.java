@@ -17,12 +17,49 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Describes volumes, damaged ones included, without taking their leases. */
 record Inspector(Catalog catalog) {
+  private static final Set<ErrorCode> NOT_A_LOG =
+      Set.of(
+          ErrorCode.NOT_FOUND,
+          ErrorCode.CORRUPT,
+          ErrorCode.INVALID,
+          ErrorCode.IS_DIRECTORY,
+          ErrorCode.UNSUPPORTED_VERSION);
+
+  /** A volume stays listed with its protected snapshots, whatever was done to its own file. */
   VolumeInfo info(VolumeName name, boolean withSavings) throws AshlarException {
+    try {
+      return read(name, withSavings);
+    } catch (AshlarException e) {
+      if (!NOT_A_LOG.contains(e.code())
+          || catalog.protections().keySet().stream()
+              .noneMatch(kept -> kept.withoutSnapshot().equals(name))) {
+        throw e;
+      }
+      List<VolumeInfo.Snapshot> snapshots = describe(catalog.snapshots(name), null);
+      String damage =
+          "Its file was deleted or overwritten; return to a snapshot with 'ashlar volume rollback'";
+      return new VolumeInfo(
+          name.toString(),
+          0,
+          0,
+          0,
+          "",
+          snapshots.getLast().created(),
+          null,
+          null,
+          snapshots,
+          List.of(),
+          damage);
+    }
+  }
+
+  private VolumeInfo read(VolumeName name, boolean withSavings) throws AshlarException {
     long inode = catalog.get(name).inode();
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
     try (PinnedLog log = new PinnedLog(catalog, inode)) {

@@ -1,15 +1,16 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
@@ -19,7 +20,9 @@ import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -251,13 +254,7 @@ public final class Volumes {
   public void remove(VolumeName name) throws AshlarException {
     catalog.removeAbandoned();
     if (name.isSnapshot()) {
-      if (SnapshotIds.isFrozen(catalog.get(name).inode())) {
-        throw new AshlarException(
-            ErrorCode.INVALID,
-            name.title()
-                + " is part of the snapshot of a directory; see 'ashlar snapshot list' and 'ashlar snapshot rm'");
-      }
-      fs.unlink(catalog.directory(), name.toString());
+      fs.unlink(catalog.directoryOf(name), name.toString());
       return;
     }
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
@@ -310,6 +307,66 @@ public final class Volumes {
   }
 
   /**
+   * Takes a snapshot and then {@linkplain #lock locks} it.
+   *
+   * @param lock zero for none
+   */
+  public void snapshot(VolumeName snapshot, Duration lock) throws AshlarException {
+    fs.snapshots().checkLockTerm(lock);
+    snapshot(snapshot);
+    try {
+      if (!lock.isZero()) {
+        lock(snapshot, lock);
+      }
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.TOO_LARGE) {
+        remove(snapshot); // a refused command leaves nothing behind
+      }
+      throw e;
+    }
+  }
+
+  /** See {@link Snapshots#lock}. */
+  public void lock(VolumeName snapshot, Duration term) throws AshlarException {
+    fs.snapshots().lock(catalog.directoryOf(snapshot), snapshot.toString(), term);
+  }
+
+  /** See {@link Snapshots#hold}. */
+  public void hold(VolumeName snapshot, String holder, String note) throws AshlarException {
+    fs.snapshots().hold(catalog.directoryOf(snapshot), snapshot.toString(), holder, note);
+  }
+
+  /** See {@link Snapshots#release}. */
+  public boolean release(VolumeName snapshot, String holder) throws AshlarException {
+    requireKind(snapshot, true);
+    return catalog.find(snapshot).isPresent()
+        && fs.snapshots().release(catalog.directory(), snapshot.toString(), holder);
+  }
+
+  /** See {@link Snapshots#holdWhileOpen}. */
+  public Snapshots.Hold holdWhileOpen(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    return catalog.holdWhileOpen(snapshot);
+  }
+
+  /** The locks and holds of the snapshots of all volumes. */
+  public Map<VolumeName, TreeReply.Protection> protections() throws AshlarException {
+    return catalog.protections();
+  }
+
+  /** The locks and holds of a volume's snapshots, by the names after the {@code @}. */
+  public Map<String, TreeReply.Protection> protections(VolumeName volume) throws AshlarException {
+    Map<String, TreeReply.Protection> own = new TreeMap<>();
+    protections()
+        .forEach((snapshot, protection) -> {
+          if (snapshot.volume().equals(volume.volume())) {
+            own.put(snapshot.snapshot(), protection);
+          }
+        });
+    return own;
+  }
+
+  /**
    * Lets the cluster take and remove snapshots of a volume. Needs feature level 4.
    *
    * @param every zero ends the schedule
@@ -355,24 +412,13 @@ public final class Volumes {
     catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(originBytes));
   }
 
-  /** Atomically returns a detached volume to a snapshot. All snapshots are kept. */
+  /**
+   * Atomically returns a detached volume to a snapshot, also if its file was deleted or replaced.
+   * All snapshots are kept.
+   */
   public void rollback(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
-    var _ = catalog.get(snapshot);
-    VolumeName name = snapshot.withoutSnapshot();
-    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
-        UnfinishedLog file = new UnfinishedLog(catalog, name);
-        LeasedLog log = attacher.leaseNew(name, cloneLog(snapshot, file.name))) {
-      // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
-      Volume.open(log, VolumeConfig.standard(world, 0, () -> DEFAULT_MEMORY_BYTES, () -> {}))
-          .skipLogTo(old.size());
-      Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
-      if (origin.isPresent()) {
-        catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());
-      }
-      old.checkLease();
-      file.publish(name, true);
-    }
+    new Rollback(this, catalog, attacher, renamer).run(snapshot);
   }
 
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */

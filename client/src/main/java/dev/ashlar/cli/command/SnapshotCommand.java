@@ -1,6 +1,7 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Durations;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
@@ -9,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.SnapshotOperand;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -19,6 +21,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.NullMarked;
@@ -27,7 +30,13 @@ import org.jspecify.annotations.Nullable;
 /** {@code ashlar snapshot}: manages the snapshots of directories. */
 @NullMarked
 public final class SnapshotCommand extends ActionCommand {
-  private record Listed(String directory, String name, String created, long heldBytes) {}
+  private record Listed(
+      String directory,
+      String name,
+      String created,
+      long heldBytes,
+      @Nullable String lockedUntil,
+      List<String> holders) {}
 
   private record Changed(String change, String path, @Nullable String from, String type) {}
 
@@ -41,13 +50,16 @@ public final class SnapshotCommand extends ActionCommand {
 
   @Override
   public String summary() {
-    return "take, compare, restore and schedule snapshots of directories";
+    return "take, lock, compare, restore and schedule snapshots of directories";
   }
 
   @Override
   List<Action> actions() {
     return List.of(
-        new Action("create DIR@NAME", SnapshotCommand::create),
+        new Action("create DIR@NAME", SnapshotCommand::create, "lock"),
+        new Action("lock DIR@NAME", SnapshotCommand::lock, "for"),
+        new Action("hold DIR@NAME HOLDER", SnapshotCommand::hold),
+        new Action("release DIR@NAME HOLDER", SnapshotCommand::release),
         new Action("rm DIR@NAME", SnapshotCommand::remove),
         new Action("list [DIR]", SnapshotCommand::list, "json"),
         new Action("diff DIR@OLD [NEW]", SnapshotCommand::diff, "json"),
@@ -59,8 +71,11 @@ public final class SnapshotCommand extends ActionCommand {
   public String details() {
     return """
     create DIR@NAME          freeze the tree at once; read it under DIR/.snapshots/NAME
+    lock DIR@NAME            with --for, let nobody remove it for that long; a lock can only be extended
+    hold DIR@NAME HOLDER     keep it from being removed until HOLDER is released
+    release DIR@NAME HOLDER  end a hold, such as that of an abandoned replication
     rm DIR@NAME              remove a snapshot; its space comes back in the background
-    list [DIR]               list the snapshots of DIR, or all, with the space that they hold
+    list [DIR]               list the snapshots of DIR, or all, with their space, locks and holds
     diff DIR@OLD [NEW]       list what was added, removed, changed and renamed until NEW, or until now
     restore DIR@NAME [PATH]  return DIR, or PATH within it, to the snapshot, after taking a safety snapshot
     schedule DIR             with --every and --keep, let the cluster take and remove snapshots; --off ends that
@@ -70,7 +85,11 @@ public final class SnapshotCommand extends ActionCommand {
 
   @Override
   public Options options() {
-    Options options = Connection.options().addOption(JsonOutput.option());
+    Options options =
+        Connection.options()
+            .addOption(JsonOutput.option())
+            .addOption(LockOptions.lockOption())
+            .addOption(LockOptions.forOption());
     ScheduleOptions.options().forEach(options::addOption);
     return options;
   }
@@ -78,48 +97,82 @@ public final class SnapshotCommand extends ActionCommand {
   @Override
   public List<String> examples() {
     return List.of(
-        "bin/ashlar snapshot create /projects@monday",
+        "bin/ashlar snapshot create /projects@monday --lock 30d",
         "bin/ashlar snapshot restore /projects@monday src/main.c",
         "bin/ashlar snapshot schedule /projects --every 1h --keep 24");
   }
 
-  private static void create(Invocation in, List<String> operands)
+  @FunctionalInterface
+  private interface SnapshotCall {
+    void run(Snapshots snapshots, long directory, String name) throws IOException;
+  }
+
+  private static void onSnapshot(Invocation in, List<String> operands, SnapshotCall call)
       throws UsageException, IOException {
     SnapshotOperand snapshot = SnapshotOperand.parse(operands.getFirst());
     try (Connection connection = Connection.open(in)) {
-      var _ =
-          connection
-              .fs()
-              .snapshots()
-              .create(SnapshotOperand.directory(connection.fs(), snapshot.path()), snapshot.name());
+      AshlarFileSystem fs = connection.fs();
+      call.run(fs.snapshots(), SnapshotOperand.directory(fs, snapshot.path()), snapshot.name());
     }
+  }
+
+  private static void create(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    Duration lock = LockOptions.lock(in);
+    onSnapshot(
+        in, operands, (snapshots, directory, name) -> snapshots.create(directory, name, lock));
+  }
+
+  private static void lock(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    Duration term = LockOptions.term(in);
+    onSnapshot(in, operands, (snapshots, directory, name) -> snapshots.lock(directory, name, term));
+  }
+
+  private static void hold(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    onSnapshot(
+        in,
+        operands,
+        (snapshots, directory, name) -> snapshots.hold(directory, name, operands.getLast(), ""));
+  }
+
+  private static void release(Invocation in, List<String> operands)
+      throws UsageException, IOException {
+    onSnapshot(
+        in,
+        operands,
+        (snapshots, directory, name) -> {
+          if (!snapshots.release(directory, name, operands.getLast())) {
+            throw new FailedException(
+                operands.getFirst()
+                    + " is not held by '"
+                    + operands.getLast()
+                    + "': see 'ashlar snapshot list'");
+          }
+        });
   }
 
   private static void remove(Invocation in, List<String> operands)
       throws UsageException, IOException {
-    SnapshotOperand snapshot = SnapshotOperand.parse(operands.getFirst());
-    try (Connection connection = Connection.open(in)) {
-      connection
-          .fs()
-          .snapshots()
-          .delete(SnapshotOperand.directory(connection.fs(), snapshot.path()), snapshot.name());
-    }
+    onSnapshot(in, operands, Snapshots::delete);
   }
 
   private static void list(Invocation in, List<String> operands)
       throws UsageException, IOException {
+    Map<TreeReply.Snapshot, TreeReply.Protection> protections;
     List<TreeReply.Snapshot> snapshots;
     try (Connection connection = Connection.open(in)) {
+      AshlarFileSystem fs = connection.fs();
       snapshots =
-          connection
-              .fs()
-              .snapshots()
+          fs.snapshots()
               .list(
                   operands.isEmpty()
                       ? 0
-                      : SnapshotOperand.directory(
-                          connection.fs(), CommandOptions.remote(operands.getFirst())));
+                      : SnapshotOperand.directory(fs, CommandOptions.remote(operands.getFirst())));
+      protections = fs.snapshots().protections(snapshots);
     }
+    int columns = protections.isEmpty() ? 3 : 4;
     JsonOutput.printTable(
         in,
         snapshots,
@@ -128,13 +181,17 @@ public final class SnapshotCommand extends ActionCommand {
                 snapshot.path(),
                 snapshot.name(),
                 Instant.EPOCH.plusNanos(snapshot.createdNs()).toString(),
-                snapshot.heldBytes()),
-        List.of("SNAPSHOT", "CREATED", "HOLDS"),
+                snapshot.heldBytes(),
+                LockOptions.lockedUntil(protections.get(snapshot)),
+                LockOptions.holders(protections.get(snapshot))),
+        List.of("SNAPSHOT", "CREATED", "HOLDS", "PROTECTION").subList(0, columns),
         snapshot ->
             List.of(
-                in.terminal().printable(snapshot.path()) + "@" + snapshot.name(),
-                Times.minutes(snapshot.createdNs()),
-                Sizes.human(snapshot.heldBytes())));
+                    in.terminal().printable(snapshot.path()) + "@" + snapshot.name(),
+                    Times.minutes(snapshot.createdNs()),
+                    Sizes.human(snapshot.heldBytes()),
+                    LockOptions.describe(protections.get(snapshot)))
+                .subList(0, columns));
   }
 
   private static void diff(Invocation in, List<String> operands)

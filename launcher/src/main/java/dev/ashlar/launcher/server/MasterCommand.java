@@ -122,6 +122,14 @@ public final class MasterCommand implements CliCommand {
             "key-age", "TIME", "interval between token key rotations (default 1d)"));
     options.addOption(
         ServerArguments.option(
+            "max-lock", "TIME", "longest term of a snapshot lock (default 366d)"));
+    options.addOption(
+        ServerArguments.option(
+            "max-limited-lock",
+            "TIME",
+            "longest term of a lock by limited credentials (default 31d)"));
+    options.addOption(
+        ServerArguments.option(
             "balance",
             "STRATEGY",
             "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"));
@@ -335,7 +343,9 @@ public final class MasterCommand implements CliCommand {
         a.duration("report-period", t.reportPeriod()),
         a.duration("token-life", t.tokenLife()),
         a.duration("key-age", t.keyAge()),
-        a.size("rebuild-rate", t.rebuildBytesPerSecond()));
+        a.size("rebuild-rate", t.rebuildBytesPerSecond()),
+        a.duration("max-lock", t.maxLock()),
+        a.duration("max-limited-lock", t.maxLimitedLock()));
   }
 
   private static PlacementSettings placement(ServerArguments a) throws UsageException {

@@ -97,6 +97,7 @@ public final class Leader {
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
   private final BackupService backups;
+  private final LockService locks;
   private final DiskAdmission admission;
   private final ScrubCoordinator scrubs;
   private final LeaseMonitor leases;
@@ -167,6 +168,11 @@ public final class Leader {
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held);
     health.register(_ -> backups.healthReasons());
+    locks =
+        new LockService(
+            metadata,
+            timing,
+            new ClockReader(rollback.leaderId(), clock, wallMs, () -> Optional.of(List.of())));
     admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
     health.register(admission::healthReasons);
     health.register(_ ->
@@ -271,6 +277,10 @@ public final class Leader {
     return rollback;
   }
 
+  public LockService locks() {
+    return locks;
+  }
+
   public BackupService backups() {
     return backups;
   }
@@ -308,6 +318,7 @@ public final class Leader {
     duty("continue large commands", metadata.continuations()::run);
     duty("look after leases", () -> leases.run(() -> isShortOfSpace(topology)));
     duty("end backup pins", () -> backups.run(() -> isShortOfSpace(topology)));
+    duty("end snapshot locks", locks::run);
     duty("fold and delete journals", () -> journals.run(topology));
     duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
     duty("track drains and maintenance", () -> lifecycle.run(topology));

@@ -79,6 +79,11 @@ public final class RollbackGuard {
     }
   }
 
+  /** A random id of this term. */
+  long leaderId() {
+    return leaderId;
+  }
+
   public boolean held() {
     return row.restored() || !ahead.isEmpty();
   }

@@ -4,6 +4,8 @@ import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
@@ -23,6 +25,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
@@ -48,6 +51,7 @@ public final class TreeQueries {
   public MasterReply answer(TreeRequest request) {
     return switch (request) {
       case TreeRequest.ListSnapshots m -> snapshots(m);
+      case TreeRequest.ListProtections m -> protections(m);
       case TreeRequest.ListSchedules _ -> schedules();
       case TreeRequest.Compare m -> {
         requireWholeTree(m.from());
@@ -125,6 +129,30 @@ public final class TreeQueries {
     }
     return new TreeReply.SnapshotPage(
         shown, rows.size() < TreeRequest.PAGE ? 0 : rows.getLast().id());
+  }
+
+  private TreeReply.ProtectionPage protections(TreeRequest.ListProtections m) {
+    Table table = Table.SNAPSHOT_PROTECTIONS;
+    byte[] prefix = m.directory() == 0 ? table.key() : table.key(m.directory());
+    if (m.cursor().length > 2 * Keys.MAX_NAME_BYTES) {
+      throw new Refusal(ErrorCode.INVALID, "This is not the cursor of a page of locks and holds");
+    }
+    int limit = TreeRequest.PAGE / 20;
+    byte[] from = Arrays.compareUnsigned(m.cursor(), prefix) > 0 ? m.cursor() : prefix;
+    List<Found<ProtectionRow>> rows = t.page(ProtectionRow.class, prefix, from, limit);
+    LockClock clock = LockClock.of(t);
+    List<TreeReply.Protection> shown = new ArrayList<>();
+    for (Found<ProtectionRow> found : rows) {
+      ProtectionRow.Target target = ProtectionRow.Target.of(found.key());
+      if (mayRead(
+          target.isOfVolume()
+              ? Inodes.entry(t, target.directory(), target.name()).inode()
+              : target.directory())) {
+        shown.add(found.row().describe(target, clock));
+      }
+    }
+    return new TreeReply.ProtectionPage(
+        shown, rows.size() < limit ? new byte[0] : Keys.next(rows.getLast().key()));
   }
 
   private TreeReply.Schedules schedules() {

@@ -90,6 +90,17 @@ final class Authorizer {
   /** Applies the rules that precede placement or depend on the leader's pins. */
   static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
     Caller caller = restricted(r);
+    if (s.command() instanceof TreeCommand.LockSnapshot m) {
+      return new TreeCommand.LockSnapshot(
+          m.directory(), m.name(), m.termMs(), leader.locks().start(m.termMs(), caller != null));
+    }
+    if (s.command() instanceof TreeCommand.CreateLockedSnapshot m) {
+      if (caller != null) {
+        requireUnreserved(m.snapshot(), s, metadata);
+      }
+      return new TreeCommand.CreateLockedSnapshot(
+          m.snapshot(), m.termMs(), leader.locks().start(m.termMs(), caller != null));
+    }
     // A token to extend a chunk would also read and replace its bytes, which others may share.
     if (s.command() instanceof Command.Allocate m
         && (caller != null || (r.identity() != null && metadata.level() >= FeatureLevel.GUARDS))) {
@@ -112,14 +123,10 @@ final class Authorizer {
             }
             return m;
           });
-      case TreeCommand.CreateSnapshot m
-          when m.replaces() == 0
-              && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
-                  >= TreeCommand.CreateSnapshot.UNRESERVED
-              && !isDecided(s, metadata) ->
-          throw new Refusal(
-              ErrorCode.TOO_LARGE,
-              "The cluster is near its limit of snapshots, and keeps the rest for schedules and for credentials without limits");
+      case TreeCommand.CreateSnapshot m -> {
+        requireUnreserved(m, s, metadata);
+        yield m;
+      }
       case ExtentCommand.CloneRange m
           when m.sourceVersion() != ExtentCommand.LATEST && !isDecided(s, metadata) ->
           metadata.read(txn -> {
@@ -130,6 +137,18 @@ final class Authorizer {
           });
       default -> s.command();
     };
+  }
+
+  private static void requireUnreserved(
+      TreeCommand.CreateSnapshot m, MasterRequest.Submit s, Metadata metadata) {
+    if (m.replaces() == 0
+        && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
+            >= TreeCommand.CreateSnapshot.UNRESERVED
+        && !isDecided(s, metadata)) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster is near its limit of snapshots, and keeps the rest for schedules and for credentials without limits");
+    }
   }
 
   /** Whether a command is a retry, which must get its stored reply. */

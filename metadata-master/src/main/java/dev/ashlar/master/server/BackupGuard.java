@@ -171,6 +171,11 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.RemoveAccessKey _,
           TreeCommand.CreateSnapshot _,
+          TreeCommand.CreateLockedSnapshot _,
+          TreeCommand.LockSnapshot _,
+          TreeCommand.HoldSnapshot _,
+          TreeCommand.HoldSnapshotForSend _,
+          TreeCommand.ReleaseSnapshot _,
           TreeCommand.DeleteSnapshot _,
           TreeCommand.SetSchedule _,
           TreeCommand.SetQuota _ -> {}

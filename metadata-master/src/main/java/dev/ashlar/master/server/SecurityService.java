@@ -32,6 +32,10 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
         leader.replaceSigningKeys();
         yield new MasterReply.Done();
       }
+      case SecurityRequest.CheckLockTerm m -> {
+        leader.locks().requireAllowed(m.termMs(), peer != null && Caller.of(peer).isRestricted());
+        yield new MasterReply.Done();
+      }
       case SecurityRequest.CheckAccess m ->
           peer == null
               ? new MasterReply.Done()

@@ -2,6 +2,8 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
@@ -52,6 +54,10 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   /** Records the space that snapshots keep, and takes those files out of the reclamation queues. */
   @Tag(3101)
   record RetainFiles(List<Retained> files) implements ContentLogCommand {}
+
+  /** Advances the lock clock, and ends those of the listed locks whose term is over. */
+  @Tag(4100)
+  record EndLocks(ClockReading now, List<ProtectionRow.Target> due) implements ContentLogCommand {}
 
   /** Retires the last extents of deleted files, of which snapshots have only earlier versions. */
   @Tag(3102)

@@ -14,7 +14,7 @@ import org.jspecify.annotations.NullMarked;
  * has one for every command. Log entries replay through these answers, so changing one needs a
  * feature level, except for {@code journals} and {@code store}, which only the leader asks.
  *
- * @param changed the inodes that it changes, none of which may be in a snapshot
+ * @param changed the inodes that it changes, none of which may be in a snapshot or be locked
  * @param quotas checks what it adds against the quotas and the depth of the tree
  * @param delegations names the inodes whose delegations must be recalled first
  * @param lapsedLeases revokes what lapsed leases keep from it, and tells whether there was any

@@ -176,7 +176,12 @@ public final class Footprints {
       // Whole trees.
       case TreeCommand.CreateSnapshot m ->
           tree(m, m.recall(), new JournalWait.Tree(m.directory()), NEEDS_SPACE);
+      case TreeCommand.CreateLockedSnapshot m -> of(m.snapshot());
       case TreeCommand.DeleteSnapshot m -> tree(m, false, NO_WAIT, WORKS_WHEN_FULL);
+      case TreeCommand.LockSnapshot m -> protection(m, m.name());
+      case TreeCommand.HoldSnapshot m -> protection(m, m.name());
+      case TreeCommand.HoldSnapshotForSend m -> protection(m, m.name());
+      case TreeCommand.ReleaseSnapshot m -> protection(m, m.name());
       case TreeCommand.SetSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
       case TreeCommand.SetQuota m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
     };
@@ -304,6 +309,17 @@ public final class Footprints {
             && operation.command() != null
             && operation.inode() != 0)
         || (name != null && name.weight() > 0);
+  }
+
+  private static Footprint protection(TreeCommand m, String snapshot) {
+    return new Footprint(
+        List.of(m.directory()),
+        NO_GROWTH,
+        snapshot.contains("@") ? targets -> targets.directory(m.directory()) : NO_RECALL,
+        NO_REVOCATION,
+        NO_WAIT,
+        Event.NONE,
+        WORKS_WHEN_FULL);
   }
 
   private static Footprint tree(TreeCommand m, boolean recall, JournalWait journals, Store store) {

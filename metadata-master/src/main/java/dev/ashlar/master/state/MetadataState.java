@@ -24,6 +24,8 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.ProtectionCommands;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -122,6 +124,10 @@ public final class MetadataState {
 
   /** Applies a client's command that is known not to be a retry. */
   public static Message applyClientCommand(Changes c, long client, Command command) {
+    Footprint footprint = Footprints.of(command);
+    if (!ProtectionGuard.admits(c, command, footprint)) {
+      return new MasterReply.Done();
+    }
     LeaseTable leases = new LeaseTable(c);
     FileContents contents = new FileContents(c, leases);
     DirectoryEntries names = new DirectoryEntries(c, contents);
@@ -161,7 +167,7 @@ public final class MetadataState {
           case TreeCommand m -> new SnapshotCommands(c).apply(m);
           case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
         };
-    ChangeLog.record(c, client, Footprints.of(command).event(), names.takeChanges());
+    ChangeLog.record(c, client, footprint.event(), names.takeChanges());
     return reply;
   }
 
@@ -186,6 +192,7 @@ public final class MetadataState {
       }
       case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
+      case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
       case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {
         return Continuations.step(c);

@@ -67,6 +67,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ExtentRequest.ListChunkCandidates _,
           ExtentRequest.ListFrozenNarrowChunks _,
           TreeRequest.ListSnapshots _,
+          TreeRequest.ListProtections _,
           TreeRequest.ListSchedules _,
           TreeRequest.ListQuotas _,
           TreeRequest.LocateFiles _,

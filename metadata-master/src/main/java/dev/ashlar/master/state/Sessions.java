@@ -94,10 +94,10 @@ final class Sessions {
         command -> {
           new TreeGuard(changes).check(footprint);
           // A snapshot loses nothing by leaving a lapsed delegation alone.
-          boolean mayRevoke = !(command instanceof TreeCommand.CreateSnapshot);
-          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, mayRevoke);
-          if (revoked != null && command instanceof TreeCommand.CreateSnapshot m) {
-            SnapshotFence.raise(changes, m.directory());
+          boolean snapshot = footprint.journals() instanceof Footprint.JournalWait.Tree;
+          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, !snapshot);
+          if (revoked != null && snapshot) {
+            SnapshotFence.raise(changes, ((TreeCommand) command).directory());
           }
           ErrorReply retry =
               revoked != null ? revoked : new LeaseGrace(changes).clearWay(footprint);

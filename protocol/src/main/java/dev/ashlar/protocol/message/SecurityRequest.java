@@ -32,4 +32,8 @@ public sealed interface SecurityRequest extends MasterRequest.Security {
   /** Replaces all token signing keys, which invalidates every token. Answered by Done. */
   @Tag(2003)
   record RotateKeys() implements SecurityRequest {}
+
+  /** Answered by Done if the sender may lock a snapshot for so long. */
+  @Tag(4102)
+  record CheckLockTerm(long termMs) implements SecurityRequest {}
 }

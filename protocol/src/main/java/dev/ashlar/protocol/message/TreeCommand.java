@@ -48,4 +48,41 @@ public sealed interface TreeCommand extends Command.Extension {
   /** Replaces the limits of a tree; see {@link TreeReply.Quota}. */
   @Tag(3103)
   record SetQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {}
+
+  /** Creates and locks a snapshot in one step. Needs level 5, as do the following commands. */
+  @Tag(4100)
+  record CreateLockedSnapshot(CreateSnapshot snapshot, long termMs, ClockReading now)
+      implements TreeCommand {
+    @Override
+    public long directory() {
+      return snapshot.directory();
+    }
+  }
+
+  /**
+   * Locks a snapshot for a term from now, or extends its lock.
+   *
+   * @param name a snapshot of the directory, or {@code VOLUME@SNAP} in the directory of the volumes
+   */
+  @Tag(4101)
+  record LockSnapshot(long directory, String name, long termMs, ClockReading now)
+      implements TreeCommand {}
+
+  /**
+   * Keeps a snapshot, named as in {@link LockSnapshot}, until the hold is released.
+   *
+   * @param note the holder's own text; repeating the command replaces it
+   */
+  @Tag(4102)
+  record HoldSnapshot(long directory, String name, String holder, String note)
+      implements TreeCommand {}
+
+  /** Holds a snapshot until a client lease ends. Each lease can hold one. */
+  @Tag(4103)
+  record HoldSnapshotForSend(long directory, String name, long clientLease)
+      implements TreeCommand {}
+
+  /** Ends a hold of either kind; NOT_FOUND if there is none. */
+  @Tag(4104)
+  record ReleaseSnapshot(long directory, String name, String holder) implements TreeCommand {}
 }

@@ -117,4 +117,25 @@ public sealed interface TreeReply extends MasterReply.Tree {
    */
   @Tag(3155)
   record QuotaPage(List<Quota> quotas, long next) implements TreeReply {}
+
+  /**
+   * The lock and the holds of a snapshot that has either.
+   *
+   * @param name as in {@link TreeCommand.LockSnapshot}
+   * @param lockedUntilMs when the lock is expected to end; 0 if there is none
+   */
+  record Protection(long directory, String name, long lockedUntilMs, List<Hold> holds) {
+    public List<String> holders() {
+      return holds.stream().map(Hold::holder).toList();
+    }
+  }
+
+  /** See {@link TreeCommand.HoldSnapshot}. */
+  record Hold(String holder, String note) {}
+
+  /**
+   * @param next empty on the last page; any page may have no items
+   */
+  @Tag(4101)
+  record ProtectionPage(List<Protection> protections, byte[] next) implements TreeReply {}
 }

@@ -59,4 +59,13 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    */
   @Tag(3106)
   record ListQuotas(long after) implements TreeRequest {}
+
+  /**
+   * Answered by {@link TreeReply.ProtectionPage}.
+   *
+   * @param directory 0 for all directories
+   * @param cursor empty, or the {@code next} of the previous page
+   */
+  @Tag(4100)
+  record ListProtections(long directory, byte[] cursor) implements TreeRequest {}
 }

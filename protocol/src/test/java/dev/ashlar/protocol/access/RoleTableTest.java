@@ -34,7 +34,7 @@ class RoleTableTest {
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
-          OpenClientLeaseWithGrace ResumeClientLease
+          OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           """;
   private static final String WRITE =
@@ -43,6 +43,7 @@ class RoleTableTest {
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
+      CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule
       """;

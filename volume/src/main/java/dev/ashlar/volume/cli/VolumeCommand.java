@@ -3,8 +3,10 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,7 +44,11 @@ public final class VolumeCommand implements CliCommand {
           VolumeAction.of(
               "snapshot NAME@SNAP",
               "take a crash-consistent snapshot, also while in use",
-              call -> call.volumes().snapshot(call.snapshot(0))),
+              call -> {
+                Duration lock = LockOptions.lock(call.invocation());
+                call.volumes().snapshot(call.snapshot(0), lock);
+              },
+              LockOptions.lockOption()),
           VolumeAction.of(
               "clone NAME@SNAP NEW",
               "create a volume from a snapshot without copying data",
@@ -74,7 +80,10 @@ public final class VolumeCommand implements CliCommand {
    * @param extraActions actions that need other modules
    */
   public VolumeCommand(List<VolumeAction> extraActions) {
-    actions = Stream.of(ACTIONS, SnapshotActions.ALL, extraActions).flatMap(List::stream).toList();
+    actions =
+        Stream.of(ACTIONS, LockActions.ALL, SnapshotActions.ALL, extraActions)
+            .flatMap(List::stream)
+            .toList();
   }
 
   private static void detach(VolumeCall call) throws UsageException, IOException {

@@ -4,14 +4,18 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.command.LockOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Gatherers;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The output of {@code volume list} and {@code volume info}. */
@@ -33,10 +37,13 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   /** Returns the exit code. An unreadable volume is reported without hiding the others. */
   int list() throws AshlarException {
     int exit = ExitCode.GOOD;
+    Map<VolumeName, Protection> protections = volumes.protections();
     List<VolumeInfo> all = new ArrayList<>();
     List<Described> described =
-        volumes.names().stream()
-            .filter(name -> !name.isSnapshot())
+        Stream.concat(
+                volumes.names().stream().filter(name -> !name.isSnapshot()),
+                protections.keySet().stream().map(VolumeName::withoutSnapshot))
+            .distinct()
             .gather(Gatherers.mapConcurrent(CONCURRENT_LOOKUPS, this::describe))
             .toList();
     for (Described volume : described) {
@@ -53,12 +60,18 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
         .forEach(
             info -> terminal.err().println("ashlar volume: " + info.name() + ": " + info.damage()));
     if (json) {
-      terminal.out().println(Json.pretty(all));
+      terminal
+          .out()
+          .println(Json.pretty(all.stream().map(info -> toJson(info, protections)).toList()));
       return exit;
     }
     int width =
         all.stream().mapToInt(info -> info.name().length()).reduce("NAME".length(), Math::max);
-    String row = "%-" + width + "s  %9s  %9s  %9s  %-10s  %9s  %s%n";
+    int countWidth =
+        all.stream()
+            .mapToInt(info -> snapshotCount(info, protections).length())
+            .reduce("SNAPSHOTS".length(), Math::max);
+    String row = "%-" + width + "s  %9s  %9s  %9s  %-10s  %" + countWidth + "s  %s%n";
     terminal
         .out()
         .printf(row, "NAME", "SIZE", "USED", "STORED", "POLICY", "SNAPSHOTS", "SERVED BY");
@@ -72,16 +85,53 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
               Sizes.human(info.usedBytes()),
               Sizes.human(info.storedBytes()),
               info.policy(),
-              info.snapshots().size(),
+              snapshotCount(info, protections),
               orDash(info.servedBy()));
     }
     return exit;
   }
 
+  private static String snapshotCount(VolumeInfo info, Map<VolumeName, Protection> protections) {
+    long locked =
+        info.snapshots().stream()
+            .map(snapshot -> protections.get(new VolumeName(info.name(), snapshot.name())))
+            .filter(protection -> LockOptions.lockedUntil(protection) != null)
+            .count();
+    return info.snapshots().size() + (locked == 0 ? "" : " (" + locked + " locked)");
+  }
+
+  /** Each snapshot also gets its lock and its holders. */
+  private static Object toJson(VolumeInfo info, Map<VolumeName, Protection> protections) {
+    Map<String, @Nullable Object> fields = Json.fields(info);
+    fields.put(
+        "snapshots",
+        info.snapshots().stream()
+            .map(snapshot ->
+                with(
+                    Json.fields(snapshot),
+                    protections.get(new VolumeName(info.name(), snapshot.name()))))
+            .toList());
+    return fields;
+  }
+
+  private static Object with(
+      Map<String, @Nullable Object> fields, @Nullable Protection protection) {
+    fields.put("lockedUntil", LockOptions.lockedUntil(protection));
+    fields.put("holders", LockOptions.holders(protection));
+    return fields;
+  }
+
   void info(VolumeName name) throws AshlarException {
     VolumeInfo info = volumes.infoWithSavings(name);
+    Map<VolumeName, Protection> protections = volumes.protections();
     if (json) {
-      terminal.out().println(Json.pretty(info));
+      terminal
+          .out()
+          .println(
+              Json.pretty(
+                  name.isSnapshot()
+                      ? with(Json.fields(info), protections.get(name))
+                      : toJson(info, protections)));
       return;
     }
     line("Name:", info.name());
@@ -90,6 +140,9 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     line("Stored:", Sizes.human(info.storedBytes()) + " before encoding");
     line("Policy:", info.policy());
     line(name.isSnapshot() ? "Created:" : "Modified:", info.modified());
+    if (protections.containsKey(name)) {
+      line("Protection:", LockOptions.describe(protections.get(name)));
+    }
     if (info.damage() != null) {
       line("Damage:", terminal.printable(info.damage()));
     }
@@ -99,18 +152,18 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
       line("Origin:", orDash(info.origin()));
       line("Served by:", orDash(info.servedBy()));
       line("Snapshots:", Integer.toString(info.snapshots().size()));
-      info.snapshots()
-          .forEach(snapshot ->
-              line(
-                  "",
-                  snapshot.created()
-                      + "  "
-                      + name
-                      + "@"
-                      + terminal.printable(snapshot.name())
-                      + (snapshot.freesBytes() == null
-                          ? ""
-                          : "  (removing it frees " + Sizes.human(snapshot.freesBytes()) + ")")));
+      for (VolumeInfo.Snapshot snapshot : info.snapshots()) {
+        VolumeName full = new VolumeName(name.volume(), snapshot.name());
+        line(
+            "",
+            snapshot.created()
+                + "  "
+                + terminal.printable(full.toString())
+                + (snapshot.freesBytes() == null
+                    ? ""
+                    : "  (removing it frees " + Sizes.human(snapshot.freesBytes()) + ")")
+                + ("  " + LockOptions.describe(protections.get(full))).stripTrailing());
+      }
     }
   }
 

@@ -14,6 +14,8 @@ import java.time.Duration;
  * @param tokenLife the lifetime of block tokens
  * @param keyAge the age at which the signing key is rotated
  * @param rebuildBytesPerSecond the limit on rebuild writes per chunk server, 0 for no limit
+ * @param maxLock the longest term of a snapshot lock
+ * @param maxLimitedLock the same for credentials with a path or volume
  */
 public record Timing(
     Duration suspectAfter,
@@ -23,7 +25,9 @@ public record Timing(
     Duration reportPeriod,
     Duration tokenLife,
     Duration keyAge,
-    long rebuildBytesPerSecond) {
+    long rebuildBytesPerSecond,
+    Duration maxLock,
+    Duration maxLimitedLock) {
   public static final Timing DEFAULT =
       new Timing(
           Duration.ofSeconds(10),
@@ -33,7 +37,9 @@ public record Timing(
           Duration.ofMinutes(5),
           Duration.ofDays(1), // a slow reader may be unable to get a new token for its version
           Duration.ofDays(1),
-          0);
+          0,
+          Duration.ofDays(366),
+          Duration.ofDays(31));
 
   public Timing {
     if (downAfter.compareTo(suspectAfter) < 0) {
@@ -55,7 +61,9 @@ public record Timing(
         reportPeriod,
         tokenLife,
         keyAge,
-        rebuildBytesPerSecond);
+        rebuildBytesPerSecond,
+        maxLock,
+        maxLimitedLock);
   }
 
   public Timing withSuspectAfter(Duration d) {
@@ -67,7 +75,9 @@ public record Timing(
         reportPeriod,
         tokenLife,
         keyAge,
-        rebuildBytesPerSecond);
+        rebuildBytesPerSecond,
+        maxLock,
+        maxLimitedLock);
   }
 
   public Timing withLeaseTimeout(Duration d) {
@@ -79,7 +89,9 @@ public record Timing(
         reportPeriod,
         tokenLife,
         keyAge,
-        rebuildBytesPerSecond);
+        rebuildBytesPerSecond,
+        maxLock,
+        maxLimitedLock);
   }
 
   public Timing withReportPeriod(Duration d) {
@@ -91,7 +103,9 @@ public record Timing(
         d,
         tokenLife,
         keyAge,
-        rebuildBytesPerSecond);
+        rebuildBytesPerSecond,
+        maxLock,
+        maxLimitedLock);
   }
 
   public Timing withRebuildBytesPerSecond(long bytes) {
@@ -103,6 +117,8 @@ public record Timing(
         reportPeriod,
         tokenLife,
         keyAge,
-        bytes);
+        bytes,
+        maxLock,
+        maxLimitedLock);
   }
 }

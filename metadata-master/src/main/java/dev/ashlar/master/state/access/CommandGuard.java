@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -190,7 +191,18 @@ public final class CommandGuard {
         write(m.inode(), Command.Link.NONE);
       }
       case TreeCommand.CreateSnapshot m -> manageTree(m);
+      case TreeCommand.CreateLockedSnapshot m -> manageTree(m);
       case TreeCommand.DeleteSnapshot m -> manageTree(m);
+      case TreeCommand.LockSnapshot m -> {
+        allowOnly(caller.uid() == 0, m);
+        manageSnapshot(m, m.name());
+      }
+      case TreeCommand.HoldSnapshot m -> manageSnapshot(m, m.name());
+      case TreeCommand.ReleaseSnapshot m -> manageSnapshot(m, m.name());
+      case TreeCommand.HoldSnapshotForSend m when m.name().contains("@") ->
+          volumeSnapshot(m, m.name())
+              .ifPresent(file -> permissions.requireRead(file.attr().inode()));
+      case TreeCommand.HoldSnapshotForSend m -> permissions.requireWholeTree(m.directory());
       case TreeCommand.SetSchedule m -> manageTree(m);
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
@@ -217,6 +229,19 @@ public final class CommandGuard {
   private void manageTree(TreeCommand m) {
     allowOnly(caller.uid() == 0, m);
     permissions.require(m.directory(), Mode.WRITE);
+  }
+
+  private void manageSnapshot(TreeCommand m, String name) {
+    if (name.contains("@")) {
+      volumeSnapshot(m, name)
+          .ifPresent(file -> permissions.requireOwner(file, "lock, hold or release it"));
+    } else {
+      manageTree(m);
+    }
+  }
+
+  private Optional<InodeRow> volumeSnapshot(TreeCommand m, String name) {
+    return Optional.ofNullable(entries.lookup(m.directory(), name));
   }
 
   private void create(Command.Create m) {

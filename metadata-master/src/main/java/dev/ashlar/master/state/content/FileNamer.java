@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
@@ -85,6 +86,9 @@ public final class FileNamer {
     } else if (name.condition().expectsFile()) {
       String missing = parents.missing.isEmpty() ? name.name() : parents.missing.getFirst();
       throw Refusal.noSuchName(Inodes.path(c, directory, missing) + ": no such file or directory");
+    }
+    if (parents.missing.isEmpty()) {
+      ProtectionGuard.requireChangeable(c, directory, name.name());
     }
     return parents.existing;
   }

@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
@@ -33,6 +34,7 @@ public final class LeaseTable {
   }
 
   void requireFree(long inode) {
+    ProtectionGuard.requireUnlocked(c, inode);
     LeaseRow held = c.lease(inode);
     if (held != null) {
       throw new Refusal(

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
@@ -76,6 +77,7 @@ public final class WriterCommands {
   }
 
   private long make(Command.Mknod m) {
+    ProtectionGuard.requireChangeable(c, m.parent(), m.name());
     long inode = makeUnnamed(m);
     names.add(m.parent(), m.name(), inode);
     return inode;

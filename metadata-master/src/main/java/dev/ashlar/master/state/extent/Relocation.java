@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -237,6 +238,7 @@ public final class Relocation {
     return !extent.isCurrent()
         || c.inode(inode) == null
         || c.entryOf(extent).cloned()
+        || ProtectionRow.isLockedFile(c, c.inode(inode))
         || extent.born() <= c.newestFrozenVersion(inode);
   }
 

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -116,6 +117,7 @@ public final class Namespace {
       throw new Refusal(
           ErrorCode.IS_DIRECTORY, Inodes.path(c, u.parent(), u.name()) + ": is a directory");
     }
+    ProtectionGuard.requireChangeable(c, u.parent(), u.name());
     names.remove(u.parent(), u.name(), entry);
     return new Done();
   }
@@ -141,9 +143,13 @@ public final class Namespace {
     if (source.type() == FileType.DIRECTORY) {
       requireNotBelow(r.newParent(), source.inode());
     }
+    ProtectionGuard.requireMovable(c, r.parent(), r.name(), source);
     EntryRow target = c.entry(r.newParent(), r.newName());
     if (r.exchange()) {
       return exchange(r, source);
+    }
+    if (target == null || !r.noReplace()) {
+      ProtectionGuard.requireChangeable(c, r.newParent(), r.newName());
     }
     if (target != null) {
       if (r.noReplace()) {
@@ -162,6 +168,7 @@ public final class Namespace {
 
   private MasterReply exchange(Command.Rename r, EntryRow source) {
     EntryRow target = Inodes.entry(c, r.newParent(), r.newName());
+    ProtectionGuard.requireMovable(c, r.newParent(), r.newName(), target);
     if (target.type() == FileType.DIRECTORY) {
       requireNotBelow(r.parent(), target.inode());
     }
@@ -224,6 +231,7 @@ public final class Namespace {
     if (c.entry(parent, name) != null) {
       throw new Refusal(ErrorCode.EXISTS, Inodes.path(c, parent, name) + ": already exists");
     }
+    ProtectionGuard.requireChangeable(c, parent, name);
     return row;
   }
 

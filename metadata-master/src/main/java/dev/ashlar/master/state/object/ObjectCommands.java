@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -84,6 +85,8 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       throw missing(m.key());
     }
     require(m.condition(), path.object(c), m.key());
+    ProtectionGuard.requireChangeable(
+        c, path.rows().get(path.names().size() - 1).attr().inode(), path.names().getLast());
     if (target.isDirectory()) {
       unmark(target.inode());
       if (!isRemovable(target.inode())) {

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.protocol.ErrorCode;
 
 /** Leases on no file. They prove that a client is alive, and own its holds and locks. */
@@ -27,7 +28,7 @@ public final class ClientLeases {
     return epoch;
   }
 
-  static void require(Tables t, long epoch, long client) {
+  public static void require(Tables t, long epoch, long client) {
     if (!new LeaseOwner(NO_INODE, client).equals(t.leaseOwner(epoch))) {
       throw ended(epoch);
     }
@@ -42,6 +43,7 @@ public final class ClientLeases {
   /** Ends a client lease that is open. */
   public static void close(Changes c, long epoch, long client) {
     dropHoldsAndLocks(c, epoch);
+    new ProtectionCommands(c).clientLeaseEnded(epoch);
     c.delete(Table.LEASE_EPOCHS.key(epoch));
     c.delete(Table.GRACES.key(epoch));
     c.deleteAll(Table.REVOKED.key(epoch));

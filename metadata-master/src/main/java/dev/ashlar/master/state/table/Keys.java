@@ -152,6 +152,12 @@ public final class Keys {
     REWRITTEN_FILES(127),
     /** (directory) of snapshots that wait for journals and delegations, to the end of the wait. */
     SNAPSHOT_FENCES(128),
+    /** (directory, name of a snapshot or VOLUME@SNAP), to its lock and holds. */
+    SNAPSHOT_PROTECTIONS(140),
+    /** (client lease), to the snapshot that it holds. */
+    SEND_HOLDS(141),
+    /** The {@link LockClock}. */
+    LOCK_CLOCK(142),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

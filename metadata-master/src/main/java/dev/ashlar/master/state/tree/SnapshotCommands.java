@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows;
@@ -8,6 +9,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.RowHistory;
 import dev.ashlar.master.state.table.SnapshotRow;
@@ -32,7 +34,7 @@ public final class SnapshotCommands {
   static final int MAX_PER_DIRECTORY = 1_024;
 
   /** Half of the slots, so that a free one is near and is not reused soon. */
-  private static final int MAX_SNAPSHOTS = 16_384;
+  static final int MAX_SNAPSHOTS = 16_384;
 
   private static final int MAX_SCHEDULES = 4_096;
 
@@ -49,15 +51,39 @@ public final class SnapshotCommands {
   }
 
   public Message apply(TreeCommand command) {
+    ProtectionCommands protections = new ProtectionCommands(c);
     return switch (command) {
       case TreeCommand.CreateSnapshot m -> create(m);
+      case TreeCommand.CreateLockedSnapshot m -> {
+        Message reply = create(m.snapshot());
+        if (reply instanceof TreeReply.SnapshotPage) {
+          protections.lock(new Target(m.directory(), m.snapshot().name()), m.termMs(), m.now());
+        }
+        yield reply;
+      }
+      case TreeCommand.LockSnapshot m ->
+          done(() -> protections.lock(new Target(m.directory(), m.name()), m.termMs(), m.now()));
+      case TreeCommand.HoldSnapshot m ->
+          done(() -> protections.hold(new Target(m.directory(), m.name()), m.holder(), m.note()));
+      case TreeCommand.HoldSnapshotForSend m -> {
+        ClientLeases.require(c, m.clientLease(), c.owner().client());
+        yield done(
+            () -> protections.holdForSend(new Target(m.directory(), m.name()), m.clientLease()));
+      }
+      case TreeCommand.ReleaseSnapshot m ->
+          done(() -> protections.release(new Target(m.directory(), m.name()), m.holder()));
       case TreeCommand.DeleteSnapshot m -> {
-        delete(named(m.directory(), m.name()));
+        delete(named(c, m.directory(), m.name()));
         yield new MasterReply.Done();
       }
       case TreeCommand.SetSchedule m -> schedule(m);
       case TreeCommand.SetQuota m -> new Quotas(c).set(m);
     };
+  }
+
+  private static Message done(Runnable change) {
+    change.run();
+    return new MasterReply.Done();
   }
 
   /** Refuses until the rows from earlier feature levels are ready for snapshots and quotas. */
@@ -68,12 +94,12 @@ public final class SnapshotCommands {
     }
   }
 
-  private SnapshotRow named(long directory, String name) {
-    SnapshotRow snapshot = SnapshotRow.byName(c, directory, name);
+  static SnapshotRow named(Tables t, long directory, String name) {
+    SnapshotRow snapshot = SnapshotRow.byName(t, directory, name);
     if (snapshot == null) {
       throw new Refusal(
           ErrorCode.NOT_FOUND,
-          Inodes.path(c, directory)
+          Inodes.path(t, directory)
               + " has no snapshot '"
               + name
               + "': see 'ashlar snapshot list'");
@@ -164,6 +190,7 @@ public final class SnapshotCommands {
   }
 
   private void delete(SnapshotRow row) {
+    ProtectionGuard.requireRemovable(c, new Target(row.directory(), row.name()));
     addHeldBytes(row, -row.heldBytes());
     SnapshotRow.Head head = SnapshotRow.head(c);
     c.put(

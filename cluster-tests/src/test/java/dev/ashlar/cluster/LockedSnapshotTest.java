@@ -1,0 +1,193 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Locks and holds through the library, in a secure cluster. */
+@Tag("extended")
+class LockedSnapshotTest {
+  private static final Duration MONTH = Duration.ofDays(30);
+  private static final byte[] CONTENT = FixtureFiles.bytes(1, 8_192);
+
+  @TempDir static Path dir;
+  private static InProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static Volumes volumes;
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(dir, 1, 3);
+    cluster.secure();
+    cluster.start();
+    fs = cluster.connect();
+    volumes = volumes(fs);
+  }
+
+  @AfterAll
+  static void stop() {
+    fs.close();
+    cluster.close();
+  }
+
+  private static Volumes volumes(AshlarFileSystem client) {
+    return new Volumes(client, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
+  }
+
+  private static AshlarException fails(Executable call) {
+    return assertThrows(AshlarException.class, call);
+  }
+
+  private static VolumeName createVolume(String name) throws IOException {
+    VolumeName volume = new VolumeName(name, "");
+    volumes.create(
+        volume,
+        "",
+        device -> {
+          device.write(0, ByteBuffer.wrap(CONTENT));
+          return 1 << 20;
+        });
+    return volume;
+  }
+
+  private static void assertContent(VolumeName name) throws IOException {
+    try (AttachedVolume volume = volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      ByteBuffer read = ByteBuffer.allocate(CONTENT.length);
+      volume.read(0, read);
+      assertArrayEquals(CONTENT, read.array());
+    }
+  }
+
+  @Test
+  void lockOfADirectorySnapshotIsListedAndEnds() throws Exception {
+    Snapshots snapshots = fs.snapshots();
+    long directory = fs.mkdirs("/ends", 0755).inode();
+    assertEquals(
+        ErrorCode.INVALID,
+        fails(() -> snapshots.create(directory, "s", Duration.ofDays(400))).code());
+    assertEquals(List.of(), snapshots.list(directory));
+
+    long createdMs = snapshots.create(directory, "long", MONTH).createdNs() / 1_000_000;
+    assertEquals(
+        ErrorReason.SNAPSHOT_LOCKED, fails(() -> snapshots.delete(directory, "long")).reason());
+    assertEquals(
+        30,
+        Math.round(
+            (snapshots.protections(directory).get("long").lockedUntilMs() - createdMs)
+                / 86_400_000.0));
+
+    snapshots.create(directory, "short", Duration.ofSeconds(1));
+    InProcessCluster.await(
+        "the end of the lock", () -> !snapshots.protections(directory).containsKey("short"));
+    snapshots.delete(directory, "short");
+  }
+
+  @Test
+  void lockedVolumeSnapshotOutlivesItsVolume() throws Throwable {
+    VolumeName volume = createVolume("db");
+    VolumeName snapshot = new VolumeName("db", "s");
+    volumes.snapshot(snapshot, MONTH);
+    assertTrue(Snapshots.isProtected(fails(() -> volumes.remove(snapshot))));
+    assertTrue(
+        Snapshots.isProtected(fails(() -> volumes.rename(volume, new VolumeName("new", "")))));
+    assertContent(volume);
+
+    long directory = fs.resolve("/.volumes").attr().inode();
+    long largest = Policy.parse("rs-2-1").chunkBytes() * Integer.MAX_VALUE;
+    List<Executable> replacements =
+        List.of(
+            () -> {},
+            () -> fs.mkdir(directory, "db", 0700),
+            () -> fs.symlink(directory, "db", "nowhere"),
+            () -> fs.truncate(fs.mknod(directory, "db", 0600, "").inode(), largest),
+            () -> fs.truncate(fs.mknod(directory, "db", 0600, "").inode(), largest / 3));
+    for (Executable replacement : replacements) {
+      fs.unlink(directory, "db");
+      replacement.execute();
+      assertEquals("s", volumes.info(volume).snapshots().getFirst().name());
+      volumes.rollback(snapshot);
+      assertContent(volume);
+    }
+    volumes.cloneSnapshot(snapshot, new VolumeName("clone", ""));
+    assertContent(new VolumeName("clone", ""));
+  }
+
+  @Test
+  void limitedCredentialsGetAShorterTermAndARefusalLeavesNoSnapshot() throws Exception {
+    VolumeName volume = createVolume("tenant");
+    VolumeName snapshot = new VolumeName("tenant", "s");
+    PeerIdentity limited = PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume("tenant");
+    try (AshlarFileSystem tenant = cluster.connect(cluster.issue(limited));
+        AshlarFileSystem user = cluster.connect(cluster.issue(limited.withUser(7, 7)))) {
+      assertTrue(
+          fails(() -> volumes(tenant).snapshot(snapshot, Duration.ofDays(32)))
+              .getMessage()
+              .contains("--max-limited-lock"));
+      assertEquals(
+          ErrorCode.PERMISSION, fails(() -> volumes(user).snapshot(snapshot, MONTH)).code());
+      assertEquals(List.of(), volumes.info(volume).snapshots());
+      volumes(tenant).snapshot(snapshot, MONTH);
+      assertTrue(volumes(tenant).protections(volume).containsKey("s"));
+    }
+  }
+
+  @Test
+  void readerHoldsASnapshotUntilItDisconnects() throws Exception {
+    VolumeName volume = createVolume("sent");
+    VolumeName snapshot = new VolumeName("sent", "s");
+    volumes.snapshot(snapshot);
+    long directory = fs.resolve("/.volumes").attr().inode();
+    fs.snapshots().create(directory, "all");
+    try (AshlarFileSystem reader =
+        cluster.connect(
+            cluster.issue(PeerIdentity.of("reader", IdentityRole.CLIENT).withReadOnly(true)))) {
+      try (var _ = volumes(reader).holdWhileOpen(new VolumeName("sent", "all"))) {
+        assertEquals(
+            ErrorReason.SNAPSHOT_HELD,
+            fails(() -> fs.snapshots().delete(directory, "all")).reason());
+      }
+      var _ = volumes(reader).holdWhileOpen(snapshot);
+      assertEquals(ErrorReason.SNAPSHOT_HELD, fails(() -> volumes.remove(snapshot)).reason());
+    }
+    InProcessCluster.await(
+        "the end of the holds",
+        () ->
+            volumes.protections(volume).isEmpty()
+                && !fs.snapshots().protections(directory).containsKey("all"));
+    fs.snapshots().delete(directory, "all");
+
+    volumes.hold(snapshot, "job", "note");
+    assertEquals(
+        List.of(new TreeReply.Hold("job", "note")), volumes.protections(volume).get("s").holds());
+    assertTrue(volumes.release(snapshot, "job"));
+    assertFalse(volumes.release(snapshot, "job"));
+    volumes.remove(snapshot);
+  }
+}

@@ -1,0 +1,50 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.protocol.message.ClockReading;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.NullMarked;
+
+/** Reads the clocks of the cluster for one term of leadership. Thread-safe. */
+@NullMarked
+final class ClockReader {
+  private final long leader;
+  private final LongSupplier nanoTime;
+  private final LongSupplier wallMs;
+  private final Supplier<Optional<Collection<Long>>> serverOffsetsMs;
+  private final long beganNs;
+  private final long beganMs;
+
+  /**
+   * @param serverOffsetsMs how far the wall clock of each chunk server is ahead of the leader's;
+   *     empty while servers have yet to report
+   */
+  ClockReader(
+      long leader,
+      LongSupplier nanoTime,
+      LongSupplier wallMs,
+      Supplier<Optional<Collection<Long>>> serverOffsetsMs) {
+    this.leader = leader;
+    this.nanoTime = nanoTime;
+    this.wallMs = wallMs;
+    this.serverOffsetsMs = serverOffsetsMs;
+    beganNs = nanoTime.getAsLong();
+    beganMs = wallMs.getAsLong();
+  }
+
+  /** The wall clock as it was at the start of the term counts too, which exposes a later jump. */
+  Optional<ClockReading> read() {
+    long monotonicMs = (nanoTime.getAsLong() - beganNs) / 1_000_000;
+    long nowMs = wallMs.getAsLong();
+    return serverOffsetsMs
+        .get()
+        .map(offsets -> {
+          var clocks = offsets.stream().mapToLong(offset -> nowMs + offset).summaryStatistics();
+          clocks.accept(nowMs);
+          clocks.accept(beganMs + monotonicMs);
+          return new ClockReading(leader, monotonicMs, clocks.getMin(), clocks.getMax());
+        });
+  }
+}

@@ -1,0 +1,106 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.ClockReading;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The leader's part of snapshot locks: it limits their terms, feeds the {@link LockClock} while
+ * there are any, and ends them. Only the duty thread may call {@link #run}.
+ */
+@NullMarked
+public final class LockService {
+  private static final long MIN_TERM_MS = 1_000;
+  private static final long MIN_TICK_MS = 1_000;
+  private static final long MAX_TICK_MS = 60_000;
+  private static final int PAGE = 512;
+
+  private final Metadata metadata;
+  private final Timing timing;
+  private final ClockReader clocks;
+
+  private byte[] cursor = Table.SNAPSHOT_PROTECTIONS.key();
+  private CompletableFuture<?> proposal = CompletableFuture.completedFuture(null);
+
+  LockService(Metadata metadata, Timing timing, ClockReader clocks) {
+    this.metadata = metadata;
+    this.timing = timing;
+    this.clocks = clocks;
+  }
+
+  /**
+   * Refuses a term that the settings do not allow.
+   *
+   * @param restricted whether the sender has a uid, path or volume
+   */
+  public void requireAllowed(long termMs, boolean restricted) {
+    boolean lower = restricted && timing.maxLimitedLock().compareTo(timing.maxLock()) < 0;
+    Duration max = lower ? timing.maxLimitedLock() : timing.maxLock();
+    if (termMs < MIN_TERM_MS || termMs > max.toMillis()) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The term of a lock must be between 1s and "
+              + (max.toSeconds() % 86_400 == 0 ? max.toDays() + "d" : max.toSeconds() + "s")
+              + (lower
+                  ? " for limited credentials; the masters' setting is --max-limited-lock"
+                  : "; the masters' setting is --max-lock"));
+    }
+  }
+
+  /** Checks the term of a new lock, and returns the time at which it starts. */
+  public ClockReading start(long termMs, boolean restricted) {
+    requireAllowed(termMs, restricted);
+    return clocks
+        .read()
+        .orElseThrow(() ->
+            new Refusal(ErrorCode.RETRY, "The leader waits for the clocks of the chunk servers"));
+  }
+
+  /** Examines the next page of locks. */
+  void run() {
+    if (!proposal.isDone()) {
+      return;
+    }
+    byte[] all = Table.SNAPSHOT_PROTECTIONS.key();
+    List<Found<ProtectionRow>> page =
+        metadata.read(txn -> new Tables(txn).page(ProtectionRow.class, all, cursor, PAGE));
+    cursor = page.size() < PAGE ? all : Keys.next(page.getLast().key());
+    if (page.stream().anyMatch(found -> found.row().lock() != null)) {
+      clocks.read().ifPresent(now -> advance(now, page));
+    }
+  }
+
+  private void advance(ClockReading now, List<Found<ProtectionRow>> page) {
+    LockClock stored = metadata.read(txn -> LockClock.of(new Tables(txn)));
+    LockClock clock = stored.at(now, 0);
+    List<ProtectionRow.Target> due = new ArrayList<>();
+    for (Found<ProtectionRow> found : page) {
+      LockTerm lock = found.row().lock();
+      if (lock != null && lock.hasEnded(clock)) {
+        due.add(ProtectionRow.Target.of(found.key()));
+      }
+    }
+    // A failover loses the time since the last reading, so a young leader stores them more often.
+    long tickMs = Math.clamp(now.monotonicMs() / 10, MIN_TICK_MS, MAX_TICK_MS);
+    if (!due.isEmpty()
+        || stored.reading().leader() != now.leader()
+        || clock.runningMs() - stored.runningMs() >= tickMs) {
+      proposal = metadata.propose(new ContentLogCommand.EndLocks(now, due));
+    }
+  }
+}

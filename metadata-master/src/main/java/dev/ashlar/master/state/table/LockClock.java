@@ -1,0 +1,36 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.protocol.message.ClockReading;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The replicated clock that ends {@linkplain LockTerm locks}. Its running time adds up the
+ * intervals between two readings of one leader's monotonic clock. It therefore loses outages and
+ * failovers, but never gains, whatever the wall clocks say. Fields may only be appended.
+ *
+ * @param reading the last one
+ * @param logTimeMs the time of the entry that brought it, which only serves to show dates
+ */
+@NullMarked
+public record LockClock(ClockReading reading, long runningMs, long logTimeMs) {
+  public static LockClock of(Tables t) {
+    return Objects.requireNonNullElse(
+        t.get(LockClock.class, Table.LOCK_CLOCK.key()), new LockClock(ClockReading.NONE, 0, 0));
+  }
+
+  /** Stores a reading, and returns the clock after it. */
+  public static LockClock advance(Changes c, ClockReading now) {
+    LockClock clock = of(c).at(now, c.nowNs() / 1_000_000);
+    c.put(Table.LOCK_CLOCK.key(), clock);
+    return clock;
+  }
+
+  /** The clock after a further reading. One that a later reading has overtaken is ignored. */
+  public LockClock at(ClockReading now, long timeMs) {
+    long elapsedMs =
+        now.leader() == reading.leader() ? now.monotonicMs() - reading.monotonicMs() : 0;
+    return elapsedMs < 0 ? this : new LockClock(now, runningMs + elapsedMs, timeMs);
+  }
+}

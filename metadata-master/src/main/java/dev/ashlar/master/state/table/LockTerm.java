@@ -1,0 +1,39 @@
+package dev.ashlar.master.state.table;
+
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The end of a lock. The date counts from the latest wall clock of the cluster, and the earliest
+ * one must reach it, so one correct clock keeps the lock from ending early. In case all clocks are
+ * wrong, the {@link LockClock}'s running time bounds the error to a tenth of the term.
+ *
+ * @param minRunningMs the lock lasts until this running time, whatever the date
+ * @param maxRunningMs the lock ends at this running time, whatever the date
+ */
+@NullMarked
+public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
+  public static LockTerm starting(LockClock now, long termMs) {
+    long endMs = now.runningMs() + termMs;
+    return new LockTerm(
+        now.reading().latestMs() + termMs, endMs - termMs / 10, endMs + termMs / 10);
+  }
+
+  public boolean hasEnded(LockClock now) {
+    return now.runningMs() >= maxRunningMs
+        || (now.runningMs() >= minRunningMs && now.reading().earliestMs() >= dateMs);
+  }
+
+  /** A term that ends no earlier than either. */
+  public LockTerm extendedTo(LockTerm other) {
+    return new LockTerm(
+        Math.max(dateMs, other.dateMs),
+        Math.max(minRunningMs, other.minRunningMs),
+        Math.max(maxRunningMs, other.maxRunningMs));
+  }
+
+  /** The date, unless an outage or a wrong clock has put it outside the bounds. */
+  public long expectedEndMs(LockClock now) {
+    long originMs = now.logTimeMs() - now.runningMs();
+    return Math.max(originMs + minRunningMs, Math.min(dateMs, originMs + maxRunningMs));
+  }
+}

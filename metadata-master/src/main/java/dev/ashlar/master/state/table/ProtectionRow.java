@@ -1,0 +1,71 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The lock and the holds of a snapshot, stored only while it has either. A volume's snapshot is a
+ * file, and has the row of its directory entry. The {@code @} in that name tells it from a snapshot
+ * of the directory. Fields may only be appended.
+ */
+@NullMarked
+public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
+  public static final ProtectionRow NONE = new ProtectionRow(null, List.of());
+
+  /**
+   * @param clientLease 0 unless the hold ends with that lease
+   */
+  public record Hold(String holder, String note, long clientLease) {}
+
+  /** The key of a row, and the value of SEND_HOLDS. */
+  public record Target(long directory, String name) {
+    public static Target of(byte[] key) {
+      return new Target(Keys.number(key, 0), Keys.name(key, 1));
+    }
+
+    public byte[] key() {
+      return Table.SNAPSHOT_PROTECTIONS.key(directory, name);
+    }
+
+    public boolean isOfVolume() {
+      return name.contains("@");
+    }
+
+    /** How the commands name the snapshot. */
+    public String operand(Tables t) {
+      return isOfVolume() ? name : Inodes.path(t, directory) + "@" + name;
+    }
+  }
+
+  public static ProtectionRow of(Tables t, Target target) {
+    return Objects.requireNonNullElse(t.get(ProtectionRow.class, target.key()), NONE);
+  }
+
+  /** Whether an inode is a locked snapshot of a volume. Such a file has only one name. */
+  public static boolean isLockedFile(Tables t, @Nullable InodeRow file) {
+    return file != null
+        && file.name().contains("@")
+        && of(t, new Target(file.parent(), file.name())).lock != null;
+  }
+
+  public void store(Changes c, Target target) {
+    if (equals(NONE)) {
+      c.delete(target.key());
+    } else {
+      c.put(target.key(), this);
+    }
+  }
+
+  public TreeReply.Protection describe(Target target, LockClock clock) {
+    return new TreeReply.Protection(
+        target.directory,
+        target.name,
+        lock == null ? 0 : lock.expectedEndMs(clock),
+        holds.stream().map(hold -> new TreeReply.Hold(hold.holder, hold.note)).toList());
+  }
+}

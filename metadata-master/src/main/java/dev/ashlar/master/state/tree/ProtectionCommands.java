@@ -1,0 +1,179 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Hold;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** Sets and ends the locks and holds of snapshots. {@link ProtectionGuard} enforces them. */
+@NullMarked
+public record ProtectionCommands(Changes c) {
+  private static final int MAX_NAMED_HOLDS = 16;
+  private static final int MAX_SEND_HOLDS = 64;
+  private static final int MAX_NOTE_BYTES = 512;
+
+  /** No name of a holder can contain the last character. */
+  private static final String SEND_HOLDER = "send#";
+
+  void lock(Target target, long termMs, ClockReading now) {
+    ProtectionRow row = protectable(target);
+    if (target.isOfVolume()) {
+      requireIdle(target);
+    }
+    LockTerm term = LockTerm.starting(LockClock.advance(c, now), termMs);
+    LockTerm old = row.lock();
+    if (old != null && term.dateMs() < old.dateMs() && term.maxRunningMs() < old.maxRunningMs()) {
+      throw ProtectionGuard.locked(c, target, old, "a lock can only be extended");
+    }
+    new ProtectionRow(old == null ? term : old.extendedTo(term), row.holds()).store(c, target);
+  }
+
+  /** A writer or a second name would get around the lock. */
+  private void requireIdle(Target target) {
+    long inode = Inodes.entry(c, target.directory(), target.name()).inode();
+    if (c.lease(inode) != null
+        || c.isBeingEdited(inode)
+        || Journals.openOf(c, inode) != null
+        || Inodes.existing(c, inode).attr().links() > 1) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "Snapshot "
+              + target.name()
+              + " cannot be locked while its file is open for writing or has a hard link");
+    }
+  }
+
+  /** Advances the lock clock, and removes those of the given locks that have ended. */
+  public void endLocks(ClockReading now, List<Target> due) {
+    LockClock clock = LockClock.advance(c, now);
+    for (Target target : due) {
+      ProtectionRow row = ProtectionRow.of(c, target);
+      if (row.lock() != null && row.lock().hasEnded(clock)) {
+        new ProtectionRow(null, row.holds()).store(c, target);
+      }
+    }
+  }
+
+  void hold(Target target, String holder, String note) {
+    if (!SnapshotNames.isValid(holder)) {
+      throw new Refusal(ErrorCode.INVALID, "The name of a holder " + SnapshotNames.RULE);
+    }
+    if (note.getBytes(StandardCharsets.UTF_8).length > MAX_NOTE_BYTES) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
+    }
+    add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
+  }
+
+  void holdForSend(Target target, long clientLease) {
+    byte[] key = Table.SEND_HOLDS.key(clientLease);
+    if (c.bytes(key) != null) {
+      throw new Refusal(
+          ErrorCode.INVALID, "Client lease " + clientLease + " has held a snapshot already");
+    }
+    add(target, new Hold(SEND_HOLDER + clientLease, "", clientLease), MAX_SEND_HOLDS);
+    c.put(key, target);
+  }
+
+  private void add(Target target, Hold hold, int limit) {
+    ProtectionRow row = protectable(target);
+    List<Hold> others =
+        row.holds().stream().filter(other -> !other.holder().equals(hold.holder())).toList();
+    boolean named = hold.clientLease() == 0;
+    if (others.stream().filter(other -> (other.clientLease() == 0) == named).count() >= limit) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "Snapshot " + target.operand(c) + " has " + limit + " holds already: release one first");
+    }
+    new ProtectionRow(row.lock(), Stream.concat(others.stream(), Stream.of(hold)).toList())
+        .store(c, target);
+  }
+
+  void release(Target target, String holder) {
+    requireSnapshot(target);
+    if (!remove(target, hold -> hold.holder().equals(holder))) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, "Snapshot " + target.operand(c) + " has no hold of that name");
+    }
+  }
+
+  /** Ends the hold of a client lease, if it has one. */
+  public void clientLeaseEnded(long clientLease) {
+    Target target = c.get(Target.class, Table.SEND_HOLDS.key(clientLease));
+    if (target != null) {
+      c.delete(Table.SEND_HOLDS.key(clientLease));
+      var _ = remove(target, hold -> hold.clientLease() == clientLease);
+    }
+  }
+
+  private boolean remove(Target target, Predicate<Hold> ended) {
+    ProtectionRow row = ProtectionRow.of(c, target);
+    List<Hold> kept = row.holds().stream().filter(ended.negate()).toList();
+    new ProtectionRow(row.lock(), kept).store(c, target);
+    return kept.size() < row.holds().size();
+  }
+
+  /** The row of a snapshot that exists, and for which there is room. */
+  private ProtectionRow protectable(Target target) {
+    requireSnapshot(target);
+    ProtectionRow row = ProtectionRow.of(c, target);
+    if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
+      // Volumes can have any number of snapshots, so these get the limits of directories.
+      Caller caller = c.caller();
+      String volume = target.name().substring(0, target.name().indexOf('@') + 1);
+      requireRoom(
+          new Target(target.directory(), volume).key(),
+          SnapshotCommands.MAX_PER_DIRECTORY,
+          "This volume has ");
+      requireRoom(
+          Table.SNAPSHOT_PROTECTIONS.key(target.directory()),
+          caller != null && caller.isRestricted()
+              ? TreeCommand.CreateSnapshot.UNRESERVED
+              : SnapshotCommands.MAX_SNAPSHOTS,
+          "The volumes have ");
+    }
+    return row;
+  }
+
+  private void requireRoom(byte[] prefix, int limit, String subject) {
+    if (c.keys(prefix, limit).size() == limit) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          subject
+              + limit
+              + " locked or held snapshots already: release a hold, or wait for a lock to end");
+    }
+  }
+
+  private void requireSnapshot(Target target) {
+    if (!target.isOfVolume()) {
+      var _ = SnapshotCommands.named(c, target.directory(), target.name());
+      return;
+    }
+    EntryRow entry = Inodes.entryIfValid(c, target.directory(), target.name());
+    if (entry == null
+        || entry.type() != FileType.FILE
+        || !Quotas.isVolumeDirectory(c, target.directory())) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, "There is no such snapshot of a volume: see 'ashlar volume info'");
+    }
+  }
+}

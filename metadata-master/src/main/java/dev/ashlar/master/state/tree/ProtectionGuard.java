@@ -1,0 +1,130 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.Footprint;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.PosixCommand;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.NullMarked;
+
+/** Refuses what the locks and holds of snapshots forbid, whoever sends the command. */
+@NullMarked
+public final class ProtectionGuard {
+  private ProtectionGuard() {}
+
+  /** Refuses to remove a snapshot that is locked or held. */
+  static void requireRemovable(Tables t, Target target) {
+    ProtectionRow row = ProtectionRow.of(t, target);
+    if (row.lock() != null) {
+      throw locked(t, target, row.lock(), "nobody can remove or change it before then");
+    }
+    if (!row.holds().isEmpty()) {
+      ProtectionRow.Hold hold = row.holds().getFirst();
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReason.SNAPSHOT_HELD,
+          hold.holder(),
+          "Snapshot "
+              + target.operand(t)
+              + (hold.clientLease() == 0
+                  ? " is held by '" + hold.holder() + "': if that holder no longer needs it, run"
+                  : " is being sent: wait for the end of the transfer, or run")
+              + (target.isOfVolume() ? " 'ashlar volume release " : " 'ashlar snapshot release ")
+              + target.operand(t)
+              + " "
+              + hold.holder()
+              + "'");
+    }
+  }
+
+  static Refusal locked(Tables t, Target target, LockTerm lock, String consequence) {
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        ErrorReason.SNAPSHOT_LOCKED,
+        "",
+        "Snapshot "
+            + target.operand(t)
+            + " is locked until "
+            + Instant.ofEpochMilli(lock.expectedEndMs(LockClock.of(t)))
+                .truncatedTo(ChronoUnit.SECONDS)
+            + ": "
+            + consequence);
+  }
+
+  /**
+   * Refuses a command that changes a volume's locked snapshot. Returns false for one that is to be
+   * ignored instead: gateways list their clients on every snapshot that they serve, and fail if
+   * they cannot.
+   */
+  public static boolean admits(Tables t, Command command, Footprint footprint) {
+    switch (command) {
+      case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
+      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+        return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
+      }
+      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+        return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
+      }
+      default -> footprint.changed().forEach(inode -> requireUnlocked(t, inode));
+    }
+    return true;
+  }
+
+  /** Refuses to change the content, attributes or names of a volume's locked snapshot. */
+  public static void requireUnlocked(Tables t, long inode) {
+    InodeRow file = t.inode(inode);
+    if (file != null && ProtectionRow.isLockedFile(t, file)) {
+      requireRemovable(t, new Target(file.parent(), file.name()));
+    }
+  }
+
+  /**
+   * Refuses to create, replace or remove the entry of a valid name, if it is a volume's protected
+   * snapshot or would hide a directory's locked one.
+   */
+  public static void requireChangeable(Tables t, long parent, String name) {
+    Target entry = new Target(parent, name);
+    if (entry.isOfVolume()) {
+      requireRemovable(t, entry);
+    } else if (name.equals(SnapshotIds.DIRECTORY) && t.entry(parent, name) == null) {
+      for (byte[] key :
+          t.keys(Table.SNAPSHOT_NAMES.key(parent), SnapshotCommands.MAX_PER_DIRECTORY)) {
+        Target snapshot = Target.of(key);
+        LockTerm lock = ProtectionRow.of(t, snapshot).lock();
+        if (lock != null) {
+          throw locked(t, snapshot, lock, "an entry named " + name + " would hide it");
+        }
+      }
+    }
+  }
+
+  /**
+   * Refuses to rename what protected snapshots are found by: the directory of the volumes, and a
+   * volume, whose snapshots would stay behind.
+   */
+  public static void requireMovable(Tables t, long parent, String name, EntryRow entry) {
+    requireChangeable(t, parent, name);
+    boolean directory = entry.type() == FileType.DIRECTORY;
+    if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
+      byte[] prefix =
+          directory
+              ? Table.SNAPSHOT_PROTECTIONS.key(entry.inode())
+              : new Target(parent, name + "@").key();
+      t.keys(prefix, 1).forEach(key -> requireRemovable(t, Target.of(key)));
+    }
+  }
+}

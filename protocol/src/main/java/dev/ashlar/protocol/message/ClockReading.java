@@ -1,0 +1,17 @@
+package dev.ashlar.protocol.message;
+
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The time as a leader measured it for the lock clock. Clients send {@link #NONE}, and the leader
+ * replaces whatever they send.
+ *
+ * @param leader a random id of one term of leadership
+ * @param monotonicMs comparable only between readings of one leader
+ * @param earliestMs the earliest of the cluster's wall clocks
+ * @param latestMs the latest of them
+ */
+@NullMarked
+public record ClockReading(long leader, long monotonicMs, long earliestMs, long latestMs) {
+  public static final ClockReading NONE = new ClockReading(0, 0, 0, 0);
+}

@@ -1,0 +1,62 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import java.util.Optional;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
+ * lock does not protect the other files.
+ */
+@NullMarked
+record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer renamer) {
+  void run(VolumeName snapshot) throws AshlarException {
+    Policy policy = Policy.parse(catalog.get(snapshot).policy());
+    VolumeName name = snapshot.withoutSnapshot();
+    NodeType present = catalog.entry(name).map(NodeType::of).orElse(null);
+    if (present == null) {
+      renamer.requireFinished(name);
+    }
+    try (LeasedLog old =
+            present == NodeType.FILE ? attacher.lease(name, Attacher.DETACH_WAIT) : null;
+        UnfinishedLog file = new UnfinishedLog(catalog, name);
+        LeasedLog log = attacher.leaseNew(name, volumes.cloneLog(snapshot, file.name))) {
+      // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
+      Volume.open(
+              log,
+              VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
+          .skipLogTo(longestLog(name, old == null ? 0 : old.size(), policy));
+      if (old != null) {
+        Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
+        if (origin.isPresent()) {
+          catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());
+        }
+        old.checkLease();
+      } else if (present == NodeType.DIRECTORY) {
+        catalog.fs.rename(
+            file.directory,
+            name.toString(),
+            file.directory,
+            catalog.temporaryName(name),
+            true,
+            false);
+      }
+      file.publish(name, present != null);
+    }
+  }
+
+  /** Ignores lengths that would leave the new log less than half of the largest file to grow. */
+  private long longestLog(VolumeName name, long liveBytes, Policy policy) throws AshlarException {
+    return LongStream.concat(
+            LongStream.of(liveBytes),
+            catalog.snapshots(name).stream().mapToLong(entry -> entry.attr().size()))
+        .filter(bytes -> bytes < policy.chunkBytes() * (Integer.MAX_VALUE / 2))
+        .max()
+        .orElse(0);
+  }
+}

@@ -1,0 +1,47 @@
+package dev.ashlar.volume.cli;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.LockOptions;
+import dev.ashlar.volume.VolumeName;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** The actions that lock, hold and release the snapshots of volumes. */
+@NullMarked
+final class LockActions {
+  static final List<VolumeAction> ALL =
+      List.of(
+          VolumeAction.of(
+              "lock NAME@SNAP",
+              "with --for: let nobody remove or change a snapshot",
+              LockActions::lock,
+              LockOptions.forOption()),
+          VolumeAction.of(
+              "hold NAME@SNAP HOLDER",
+              "keep a snapshot until HOLDER is released",
+              call -> call.volumes().hold(call.snapshot(0), call.operand(1), "")),
+          VolumeAction.of("release NAME@SNAP HOLDER", "end a hold", LockActions::release));
+
+  private LockActions() {}
+
+  private static void lock(VolumeCall call) throws UsageException, IOException {
+    Duration term = LockOptions.term(call.invocation());
+    call.volumes().lock(call.snapshot(0), term);
+  }
+
+  private static void release(VolumeCall call) throws UsageException, IOException {
+    VolumeName snapshot = call.snapshot(0);
+    if (!call.volumes().release(snapshot, call.operand(1))) {
+      throw new FailedException(
+          snapshot
+              + " is not held by '"
+              + call.operand(1)
+              + "': see 'ashlar volume info "
+              + snapshot.volume()
+              + "'");
+    }
+  }
+}
