@@ -93,6 +93,8 @@ class MonitoringTest {
       for (int i = 0; i < 102; i++) {
         fs.snapshots().create(project, "s" + i);
       }
+      fs.snapshots().lock(project, "s101", Duration.ofDays(1));
+      fs.snapshots().hold(project, "s101", "job", "");
       follower = fs.admin().status().leader().equals("master-1") ? 1 : 0;
     }
   }
@@ -236,6 +238,8 @@ class MonitoringTest {
     open("snapshots");
     browser.awaitText(".tiles", " ago");
     browser.awaitText("[aria-label=Snapshots]", MARKUP);
+    browser.awaitText("[aria-label=Snapshots]", "Locked until ");
+    browser.awaitText("[aria-label=Snapshots]", "Held by job");
     browser.awaitText("[aria-label=Schedules]", MARKUP);
     browser.awaitText("[aria-label=Schedules]", "7 days");
     assertEquals(0, browser.count("main img"));

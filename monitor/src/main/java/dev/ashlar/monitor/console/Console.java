@@ -118,7 +118,10 @@ public final class Console {
               offset(request, "offset"));
       case "/api/snapshots" ->
           SnapshotsView.read(
-              reader.fs(), offset(request, "snapshots"), offset(request, "schedules"));
+              reader.fs(),
+              offset(request, "snapshots"),
+              offset(request, "volumes"),
+              offset(request, "schedules"));
       case "/api/quotas" ->
           Page.of(QuotaUsage.fullestFirst(reader.fs().quotas().list()), offset(request, "offset"));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));

@@ -5,26 +5,61 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
-/** The JSON of {@code /api/snapshots}: directory snapshots, newest first, and schedules by path. */
+/**
+ * The JSON of {@code /api/snapshots}: directory snapshots, newest first, the locked and held
+ * snapshots of volumes, and schedules by path.
+ */
 @NullMarked
-record SnapshotsView(Page<Snapshot> snapshots, Page<Schedule> schedules) {
-  record Snapshot(String path, String name, long createdMs, long heldBytes) {}
+record SnapshotsView(
+    Page<Snapshot> snapshots, Page<VolumeSnapshot> volumeSnapshots, Page<Schedule> schedules) {
+  record Snapshot(
+      String path, String name, long createdMs, long heldBytes, @Nullable Protection protection) {}
+
+  record VolumeSnapshot(String name, Protection protection) {}
+
+  /**
+   * @param lockedUntilMs 0 without a lock
+   */
+  record Protection(long lockedUntilMs, List<String> holders) {
+    Protection(TreeReply.Protection stored) {
+      this(stored.lockedUntilMs(), stored.holders());
+    }
+  }
 
   /**
    * @param volume empty for the schedule of a directory
    */
   record Schedule(String path, String volume, long everyMs, int keep) {}
 
-  static SnapshotsView read(AshlarFileSystem fs, long snapshotOffset, long scheduleOffset)
+  static SnapshotsView read(
+      AshlarFileSystem fs, long snapshotOffset, long volumeOffset, long scheduleOffset)
       throws AshlarException {
     List<TreeReply.Snapshot> all =
         fs.featureLevel() < FeatureLevel.STEPWISE ? List.of() : fs.snapshots().list(0);
+    Map<TreeReply.Snapshot, Protection> protections = new HashMap<>();
+    fs.snapshots()
+        .protections(all)
+        .forEach((s, stored) -> protections.put(s, new Protection(stored)));
+    List<VolumeSnapshot> ofVolumes =
+        fs.snapshots().protections().stream()
+            .filter(stored -> stored.name().contains("@"))
+            .map(stored -> new VolumeSnapshot(stored.name(), new Protection(stored)))
+            .toList();
     List<Snapshot> snapshots =
         all.reversed().stream()
-            .map(s -> new Snapshot(s.path(), s.name(), s.createdNs() / 1_000_000, s.heldBytes()))
+            .map(s ->
+                new Snapshot(
+                    s.path(),
+                    s.name(),
+                    s.createdNs() / 1_000_000,
+                    s.heldBytes(),
+                    protections.get(s)))
             .toList();
     List<Schedule> schedules =
         fs.snapshots().schedules().stream()
@@ -32,6 +67,8 @@ record SnapshotsView(Page<Snapshot> snapshots, Page<Schedule> schedules) {
             .sorted(Comparator.comparing(Schedule::path).thenComparing(Schedule::volume))
             .toList();
     return new SnapshotsView(
-        Page.of(snapshots, snapshotOffset), Page.of(schedules, scheduleOffset));
+        Page.of(snapshots, snapshotOffset),
+        Page.of(ofVolumes, volumeOffset),
+        Page.of(schedules, scheduleOffset));
   }
 }

@@ -12,6 +12,7 @@ export function render({ status, data, error, parameters }) {
   return [
     status.cluster && totals(status.cluster.protection),
     snapshots(data.snapshots, parameters),
+    data.volumeSnapshots.total > 0 && volumeSnapshots(data.volumeSnapshots, parameters),
     schedules(data.schedules, parameters),
   ];
 }
@@ -41,8 +42,26 @@ function snapshots({ total, items, next }, parameters) {
       ['Name', each => link('files', { path: contentPath(each) }, name(each.name)), 'wrap'],
       ['Created', each => date(each.createdMs)],
       ['Held', each => bytes(each.heldBytes), 'number'],
+      ['Protection', locksAndHolds, 'wrap'],
     ]),
     pager('snapshots', parameters, 'snapshots', next));
+}
+
+function locksAndHolds({ protection }) {
+  if (!protection) return '–';
+  return [
+    protection.lockedUntilMs > 0 && html('p', 'Locked until ', date(protection.lockedUntilMs)),
+    protection.holders.length > 0 && html('p.muted', 'Held by ', name(protection.holders.join(', '))),
+  ];
+}
+
+function volumeSnapshots({ total, items, next }, parameters) {
+  return card('Protected volume snapshots', plural(total, 'snapshot'),
+    table('Protected volume snapshots', items, [
+      ['Snapshot', each => name(each.name), 'wrap'],
+      ['Protection', locksAndHolds, 'wrap'],
+    ]),
+    pager('snapshots', parameters, 'volumes', next));
 }
 
 function schedules({ total, items, next }, parameters) {
