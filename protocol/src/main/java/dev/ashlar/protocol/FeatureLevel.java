@@ -31,6 +31,11 @@ public final class FeatureLevel {
 
   /** Snapshots can be locked and held. */
   public static final int SNAPSHOT_LOCKS = 5;
+  /** The masters find the clones of a file, so that streams can refer to them. */
+  public static final int CLONE_STREAMS = 5;
+
+  /** No snapshot freezes a part of a transfer. */
+  public static final int RECEIVE_FENCE = 5;
 
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.health.ExternalJobs;
@@ -14,6 +15,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -88,6 +90,7 @@ public final class HealthMonitor {
     checks.add(_ -> externalJobs.reasons());
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
+    checks.add(_ -> metadata.read(txn -> AbandonedReceives.reasons(new Tables(txn))));
     checks.add(_ -> jobs.values().stream().flatMap(List::stream).toList());
   }
 

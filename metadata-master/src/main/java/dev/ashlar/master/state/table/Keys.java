@@ -158,6 +158,8 @@ public final class Keys {
     SEND_HOLDS(141),
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
+    /** (directory) of unfinished transfers, to the id of their marker snapshot. */
+    RECEIVES(150),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

@@ -116,6 +116,7 @@ public final class SnapshotCommands {
           Inodes.path(c, m.directory())
               + ": another command has removed the snapshot that this one replaces");
     }
+    ReceiveFence.check(c, m, replaced);
     SnapshotFence.Obstacles obstacles = SnapshotFence.obstacles(c, m.directory());
     if (!obstacles.journals().isEmpty()) {
       SnapshotFence.raise(c, obstacles.fenced()); // not a refusal, which would undo this
@@ -144,6 +145,7 @@ public final class SnapshotCommands {
             c.nowNs(),
             c.cluster().nextInode(),
             0);
+    ReceiveFence.created(c, row);
     c.put(row.key(), row);
     c.put(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()), new SnapshotRow.Ref(row.id()));
     c.put(Table.SNAPSHOT_SLOTS.key(slot), new SnapshotRow.Ref(row.id()));
@@ -196,6 +198,7 @@ public final class SnapshotCommands {
     c.put(
         Table.SNAPSHOT_HEAD.key(),
         new SnapshotRow.Head(head.count() - 1, head.lastSlot(), head.heldBytes()));
+    ReceiveFence.deleted(c, row);
     c.delete(row.key());
     c.delete(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()));
     c.delete(Table.SNAPSHOT_SLOTS.key(row.slot()));

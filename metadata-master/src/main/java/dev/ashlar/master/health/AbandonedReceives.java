@@ -1,0 +1,66 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReceiveMarker;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/** Finds the directories and volumes with an unfinished transfer on which no process works. */
+@NullMarked
+public final class AbandonedReceives {
+  private static final String CODE = "RECEIVE_ABANDONED";
+  private static final int MAX_SCANNED = 100_000;
+  private static final int MAX_REPORTED = 100;
+
+  private AbandonedReceives() {}
+
+  public static List<HealthReason> reasons(Tables t) {
+    List<HealthReason> reasons = new ArrayList<>();
+    for (byte[] key : t.keys(Table.SNAPSHOT_NAMES.key(), MAX_SCANNED)) {
+      long directory = Keys.number(key, 0);
+      // A running transfer holds a range lock on its directory.
+      if (reasons.size() < MAX_REPORTED
+          && Keys.name(key, 1).equals(ReceiveMarker.NAME)
+          && t.keys(Table.LOCKS.key(directory, 0), 1).isEmpty()) {
+        reasons.add(
+            HealthReason.warn(
+                CODE,
+                "A transfer into "
+                    + printable(Inodes.path(t, directory))
+                    + " was abandoned, so the directory has a part of it and gets no snapshots",
+                "Run the receive or replicate again, or restore the newest complete snapshot; see 'ashlar snapshot list'"));
+      }
+    }
+    EntryRow volumes = t.entry(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1));
+    for (byte[] key :
+        volumes == null
+            ? List.<byte[]>of()
+            : t.keys(Table.ENTRIES.key(volumes.inode()), MAX_SCANNED)) {
+      String name = Keys.name(key, 1);
+      EntryRow marker = name.endsWith("@" + ReceiveMarker.NAME) ? t.get(EntryRow.class, key) : null;
+      if (reasons.size() < MAX_REPORTED && marker != null && t.lease(marker.inode()) == null) {
+        reasons.add(
+            HealthReason.warn(
+                CODE,
+                "A transfer into a volume was abandoned, and "
+                    + printable(name)
+                    + " holds its data",
+                "Run the receive or replicate again, or remove that snapshot with 'ashlar volume rm'"));
+      }
+    }
+    return reasons;
+  }
+
+  /** Tenants choose the names, which must neither forge lines nor overflow the report. */
+  private static String printable(String name) {
+    return name.substring(0, Math.min(name.length(), 1_000)).replaceAll("\\p{Cc}", "?");
+  }
+}

@@ -1,0 +1,109 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ReadMeter;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Subtree;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ReceiveMarker;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps snapshots from freezing a directory while a transfer into it is unfinished, because the
+ * source never had that state. The transfer's marker snapshot raises the fence.
+ */
+@NullMarked
+final class ReceiveFence {
+  /** Such snapshots keep what a restore or a transfer is about to replace. */
+  private static final String SAFETY_PREFIX = "before-";
+
+  private static final String SCHEDULED_PREFIX = "auto-";
+
+  /** A schedule also protects the other directories below it, so copies cannot stop it for long. */
+  private static final Duration MAX_DELAY = Duration.ofHours(1);
+
+  private static final int MAX_EXAMINED = 1_024;
+
+  private ReceiveFence() {}
+
+  static void created(Changes c, SnapshotRow snapshot) {
+    if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+      c.put(Table.RECEIVES.key(snapshot.directory()), new SnapshotRow.Ref(snapshot.id()));
+    }
+  }
+
+  static void deleted(Changes c, SnapshotRow snapshot) {
+    if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
+      c.delete(Table.RECEIVES.key(snapshot.directory()));
+    }
+  }
+
+  /** Refuses a snapshot that would have a part of a transfer. */
+  static void check(Changes c, TreeCommand.CreateSnapshot m, @Nullable SnapshotRow replaced) {
+    if (c.level() < FeatureLevel.RECEIVE_FENCE
+        || m.name().startsWith(SAFETY_PREFIX)
+        || m.name().equals(ReceiveMarker.NAME)
+        || (replaced != null && replaced.name().equals(ReceiveMarker.NAME))) {
+      return;
+    }
+    // This also finds a marker from an earlier feature level.
+    if (SnapshotRow.byName(c, m.directory(), ReceiveMarker.NAME) != null) {
+      throw unfinished(c, m.directory());
+    }
+    ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, c.level());
+    Subtree tree = c.subtree(m.directory(), meter);
+    boolean waits = m.name().startsWith(SCHEDULED_PREFIX);
+    for (byte[] key : c.keys(Table.RECEIVES.key(), MAX_EXAMINED)) {
+      long copy = Keys.number(key, 0);
+      meter.count(1);
+      if (meter.isExhausted()) {
+        return;
+      }
+      if (c.subtree(copy, meter).contains(m.directory())) {
+        throw unfinished(c, copy);
+      }
+      if (waits && tree.contains(copy)) {
+        if (!isOverdue(c, m.directory(), copy, c.nowNs())) {
+          throw unfinished(c, copy);
+        }
+        waits = false;
+      }
+    }
+  }
+
+  /** A first snapshot has been due since the transfer began, at the latest. */
+  private static boolean isOverdue(Tables t, long directory, long copy, long nowNs) {
+    SnapshotCommands.ScheduleRow schedule =
+        t.get(SnapshotCommands.ScheduleRow.class, Table.SCHEDULES.key(directory, ""));
+    List<Long> ids = SnapshotRow.idsOf(t, directory);
+    SnapshotRow last =
+        ids.isEmpty()
+            ? SnapshotRow.byName(t, copy, ReceiveMarker.NAME)
+            : SnapshotRow.byId(t, ids.getFirst());
+    return schedule == null
+        || last == null
+        || Duration.ofNanos(nowNs - last.createdNs())
+                .minusMillis(ids.isEmpty() ? 0 : schedule.everyMs())
+                .compareTo(MAX_DELAY)
+            > 0;
+  }
+
+  private static Refusal unfinished(Tables t, long copy) {
+    String path = Inodes.path(t, copy);
+    return new Refusal(
+        ErrorCode.CONFLICT,
+        "A transfer into "
+            + path
+            + " has not finished, so the snapshot would have only a part of it: wait for it, or see 'ashlar health' if it was abandoned");
+  }
+}

@@ -1,0 +1,72 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ReceiveMarker;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Snapshots of a directory into which a transfer is running, and of those around it. */
+final class ReceiveFenceTest {
+  private final ExtentWorld x = new ExtentWorld(new MemoryStore());
+  private final World w = x.w;
+  private long top;
+  private long copy;
+  private long inner;
+  private long marker;
+
+  @BeforeEach
+  void beginTransfer() {
+    x.upgrade();
+    top = w.mkdir(Attr.ROOT, "top");
+    copy = w.mkdir(top, "copy");
+    inner = w.mkdir(copy, "inner");
+    World.done(w.ask(new TreeCommand.SetSchedule(top, "", Duration.ofDays(1).toMillis(), 7)));
+    marker = created(snapshot(copy, ReceiveMarker.NAME, 0));
+  }
+
+  private Message snapshot(long directory, String name, long replaces) {
+    return w.ask(new TreeCommand.CreateSnapshot(directory, name, 1, false, replaces));
+  }
+
+  private static long created(Message reply) {
+    return assertInstanceOf(TreeReply.SnapshotPage.class, reply).snapshots().getFirst().id();
+  }
+
+  @Test
+  void snapshotsWaitUntilTheTransferEnds() {
+    for (long directory : new long[] {top, copy, inner}) {
+      World.refused(ErrorCode.CONFLICT, snapshot(directory, "auto-1", 0));
+    }
+    World.refused(ErrorCode.CONFLICT, snapshot(copy, "manual", 0));
+    created(snapshot(copy, "before-restore-1", 0));
+    created(snapshot(top, "manual", 0));
+    created(snapshot(w.mkdir(top, "other"), "auto-1", 0));
+
+    created(snapshot(copy, "auto-0", marker));
+    for (long directory : new long[] {top, copy, inner}) {
+      created(snapshot(directory, "auto-1", 0));
+    }
+    assertEquals(0, w.rows(Table.RECEIVES.key()));
+  }
+
+  @Test
+  void copyDelaysTheScheduleAboveItByAtMostAnHour() {
+    w.nowNs += Duration.ofMinutes(61).toNanos();
+    created(snapshot(top, "auto-1", 0));
+    w.nowNs += Duration.ofDays(1).toNanos();
+    World.refused(ErrorCode.CONFLICT, snapshot(top, "auto-2", 0));
+    w.nowNs += Duration.ofMinutes(61).toNanos();
+    created(snapshot(top, "auto-2", 0));
+    World.refused(ErrorCode.CONFLICT, snapshot(copy, "auto-2", 0));
+  }
+}
