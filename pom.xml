@@ -146,6 +146,7 @@
             <exclude>dev.ashlar.protocol.Lmdb*</exclude>
             <exclude>dev.ashlar.client.internal</exclude>
             <exclude>dev.ashlar.protocol.internal</exclude>
+            <exclude>dev.ashlar.replication.internal</exclude>
           </excludes>
           <onlyModified>true</onlyModified>
           <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>

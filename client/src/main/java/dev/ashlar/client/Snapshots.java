@@ -317,6 +317,12 @@ public final class Snapshots {
     return found;
   }
 
+  /** One page of the files that share data with one in a snapshot. */
+  public TreeReply.Clones clones(TreeRequest.FindClones request) throws AshlarException {
+    FeatureLevel.require(services.level().current(), FeatureLevel.CLONE_STREAMS, "Finding clones");
+    return masters().query(request, TreeReply.Clones.class);
+  }
+
   /** The attributes that a file has in the newest snapshot above it, if it is in that one. */
   public Optional<Attr> newestFrozen(long inode) throws AshlarException {
     try {

@@ -86,7 +86,7 @@ public sealed interface Change {
    * Creates an object in the current directory. Its content follows, if it has any, and then {@link
    * Close}.
    *
-   * @param link if not 0, the number by which {@link Link} gives it further names
+   * @param link if not 0, the number by which {@link Link} and {@link Clone} refer to it
    */
   @Tag(5)
   record Create(String name, Metadata metadata, long link) implements Change {}
@@ -116,4 +116,15 @@ public sealed interface Change {
    */
   @Tag(11)
   record End(@Nullable Metadata root) implements Change {}
+
+  /**
+   * A range of a file that shares data which the receiver already has. Only for sinks that
+   * {@linkplain ChangeSink#acceptsClones accept} it.
+   *
+   * @param basePath the file of the base that has the data; empty if it is a new file
+   * @param link the number from the {@link Create} of that new file
+   */
+  @Tag(12)
+  record Clone(long offset, long length, String basePath, long link, long sourceOffset)
+      implements Change {}
 }

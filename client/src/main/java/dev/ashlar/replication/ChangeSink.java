@@ -14,6 +14,11 @@ public interface ChangeSink {
     return 0;
   }
 
+  /** Whether shared data may come as {@link Change.Clone} instead of {@link Change.Data}. */
+  default boolean acceptsClones() {
+    return false;
+  }
+
   /** A view that also shows each record to an observer. */
   default ChangeSink observed(Consumer<Change> observer) {
     ChangeSink target = this;
@@ -27,6 +32,11 @@ public interface ChangeSink {
       @Override
       public long delivered() {
         return target.delivered();
+      }
+
+      @Override
+      public boolean acceptsClones() {
+        return target.acceptsClones();
       }
     };
   }

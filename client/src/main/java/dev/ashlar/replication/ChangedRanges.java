@@ -29,7 +29,10 @@ public final class ChangedRanges {
   private final long size;
   private long at;
 
-  public ChangedRanges(AshlarFileSystem fs, Attr before, Attr after) {
+  /**
+   * @param before null for an empty file
+   */
+  public ChangedRanges(AshlarFileSystem fs, @Nullable Attr before, Attr after) {
     this.before = new Cursor(fs, before);
     this.after = new Cursor(fs, after);
     size = after.size();
@@ -49,10 +52,20 @@ public final class ChangedRanges {
     return null;
   }
 
+  /** The chunk that has the last range of the second file. */
+  long chunk() {
+    return after.chunk;
+  }
+
+  /** The offset of that range in its chunk, minus that in the file. */
+  long shift() {
+    return after.shift;
+  }
+
   /** The extent or hole at an offset, which only grows. */
   private static final class Cursor {
     private final AshlarFileSystem fs;
-    private final Attr file;
+    private final @Nullable Attr file;
     private ExtentReply.@Nullable Extents page;
     private int index;
     long end;
@@ -63,12 +76,16 @@ public final class ChangedRanges {
     /** The offset in the chunk minus that in the file. */
     long shift;
 
-    Cursor(AshlarFileSystem fs, Attr file) {
+    Cursor(AshlarFileSystem fs, @Nullable Attr file) {
       this.fs = fs;
       this.file = file;
     }
 
     void seek(long offset) throws AshlarException {
+      if (file == null) {
+        end = Long.MAX_VALUE;
+        return;
+      }
       if (page == null || offset >= page.end()) {
         page =
             fs.extents(

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.replication.internal.DifferenceFilter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -24,6 +25,9 @@ final class ContentSender {
   private final List<Change.Data> pieces = new ArrayList<>();
   private int bytes;
 
+  /** Is sent when the next range does not continue it. */
+  private Change.@Nullable Clone clone;
+
   private ContentSender(FileReader reader, ChangeSink sink) {
     this.reader = reader;
     this.sink = sink;
@@ -31,8 +35,14 @@ final class ContentSender {
 
   /**
    * @param before null if the file is new
+   * @param clones null to send shared data like any other
    */
-  static void send(AshlarFileSystem fs, @Nullable Attr before, Attr file, ChangeSink sink)
+  static void send(
+      AshlarFileSystem fs,
+      @Nullable Attr before,
+      Attr file,
+      @Nullable CloneIndex clones,
+      ChangeSink sink)
       throws IOException {
     if (file.size() <= sink.delivered()
         || (before != null && TreeDifferences.isSameVersion(before, file))) {
@@ -40,12 +50,38 @@ final class ContentSender {
     }
     try (FileReader reader = fs.reader(file.inode())) {
       ContentSender sender = new ContentSender(reader, sink);
-      if (before == null) {
+      if (before == null && clones == null) {
         sender.sendAll(sink.delivered());
       } else {
-        sender.sendChanges(new ChangedRanges(fs, before, file));
+        sender.sendChanges(new ChangedRanges(fs, before, file), clones);
       }
       sender.flush();
+    }
+  }
+
+  /**
+   * A file of the receiver.
+   *
+   * @param basePath see {@link DifferenceFilter}
+   */
+  record Original(AshlarFileSystem fs, Attr file, String basePath) {}
+
+  /** Sends the ranges in which a file differs from an unrelated one, and closes it. */
+  static void sendDifferences(AshlarFileSystem fs, Original original, Attr file, ChangeSink sink)
+      throws IOException {
+    try (FileReader reader = original.fs.reader(original.file.inode())) {
+      ChangeSink filter =
+          new DifferenceFilter(
+              sink,
+              (offset, length) -> {
+                byte[] bytes = new byte[length];
+                var _ = reader.read(offset, ByteBuffer.wrap(bytes));
+                return bytes;
+              },
+              Math.min(reader.size(), file.size()),
+              original.basePath);
+      send(fs, null, file, null, filter);
+      filter.accept(new Change.Close());
     }
   }
 
@@ -59,14 +95,43 @@ final class ContentSender {
     }
   }
 
-  private void sendChanges(ChangedRanges changes) throws IOException {
+  private void sendChanges(ChangedRanges changes, @Nullable CloneIndex clones) throws IOException {
     for (ChangedRanges.Range range = changes.next(); range != null; range = changes.next()) {
-      if (range.hasData()) {
-        add(range.offset(), range.end());
-      } else {
+      if (!range.hasData()) {
         flush();
         sink.accept(new Change.Hole(range.offset(), range.length()));
+      } else if (clones == null) {
+        add(range.offset(), range.end());
+      } else {
+        for (long at = Math.max(range.offset(), sink.delivered()); at < range.end(); ) {
+          CloneIndex.Piece piece = clones.find(changes, at, range.end());
+          if (piece.record() == null) {
+            add(at, piece.end());
+          } else {
+            addClone(piece.record());
+          }
+          at = piece.end();
+        }
       }
+    }
+  }
+
+  private void addClone(Change.Clone next) throws IOException {
+    if (clone != null
+        && clone.offset() + clone.length() == next.offset()
+        && clone.sourceOffset() + clone.length() == next.sourceOffset()
+        && clone.basePath().equals(next.basePath())
+        && clone.link() == next.link()) {
+      clone =
+          new Change.Clone(
+              clone.offset(),
+              clone.length() + next.length(),
+              next.basePath(),
+              next.link(),
+              clone.sourceOffset());
+    } else {
+      flush();
+      clone = next;
     }
   }
 
@@ -75,7 +140,9 @@ final class ContentSender {
     for (long at = from; at < to; at += Change.MAX_DATA_BYTES) {
       Change.Data piece =
           new Change.Data(at, new byte[(int) Math.min(Change.MAX_DATA_BYTES, to - at)]);
-      if (bytes + piece.bytes().length > Change.MAX_DATA_BYTES || pieces.size() == MAX_PIECES) {
+      if (clone != null
+          || bytes + piece.bytes().length > Change.MAX_DATA_BYTES
+          || pieces.size() == MAX_PIECES) {
         flush();
       }
       pieces.add(piece);
@@ -84,6 +151,10 @@ final class ContentSender {
   }
 
   private void flush() throws IOException {
+    if (clone != null) {
+      sink.accept(clone);
+      clone = null;
+    }
     if (pieces.size() == 1 && bytes == Change.MAX_DATA_BYTES) {
       var _ = reader.read(pieces.getFirst().offset(), ByteBuffer.wrap(pieces.getFirst().bytes()));
     } else if (!pieces.isEmpty()) {

@@ -92,6 +92,21 @@ public record DirectoryReplica(
   }
 
   @Override
+  public void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
+      throws IOException {
+    DirectoryReplica copy = (DirectoryReplica) other;
+    try (TreeSender sender = new TreeSender(fs, world, sink, null)) {
+      sender.skip(ClusterDirectories::isUpload);
+      sender.sendComparison(copy.fs, copy.get(base).root(), get(snapshot).root());
+    }
+  }
+
+  @Override
+  public boolean hasContent() throws AshlarException {
+    return TreeReceiver.exists(fs, path) && !fs.readdir(directory(), "", 1).entries().isEmpty();
+  }
+
+  @Override
   public OptionalLong interrupted() throws AshlarException {
     return TreeReceiver.interrupted(all());
   }

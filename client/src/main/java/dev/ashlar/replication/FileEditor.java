@@ -67,6 +67,14 @@ final class FileEditor {
     return delivered;
   }
 
+  /** Takes a range of another file, whose inode replaces the reference of the record. */
+  void addClone(Change.Clone range, long source) throws AshlarException {
+    add(
+        new Change.Clone(range.offset(), range.length(), "", source, range.sourceOffset()),
+        range.offset(),
+        range.length());
+  }
+
   /** Takes a {@link Change.Data} or a {@link Change.Hole}. */
   void add(Change range, long offset, long length) throws AshlarException {
     if (offset < end || length > metadata.size() - offset) {
@@ -123,6 +131,10 @@ final class FileEditor {
         var _ = fs.write(open(), data.offset(), ByteBuffer.wrap(data.bytes()));
       } else if (range instanceof Change.Hole hole) {
         fs.punchHole(open(), hole.offset(), hole.length());
+      } else if (range instanceof Change.Clone clone) {
+        var _ =
+            fs.cloneRange(
+                clone.link(), clone.sourceOffset(), open(), clone.offset(), clone.length());
       }
     }
     collected.clear();

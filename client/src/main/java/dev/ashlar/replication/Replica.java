@@ -58,6 +58,21 @@ public interface Replica {
   void send(@Nullable Point base, Point snapshot, ChangeSink sink) throws IOException;
 
   /**
+   * Like {@link #send}, with a snapshot of the other side as the base. It reads the data of both.
+   *
+   * @param other of the same kind as this side
+   */
+  default void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
+      throws IOException {
+    throw new AshlarException(ErrorCode.INVALID, "These two sides cannot be compared");
+  }
+
+  /** Whether this side has content that a full transfer would have to replace. */
+  default boolean hasContent() throws IOException {
+    return false;
+  }
+
+  /**
    * The {@linkplain Change.Header#transfer identity} of a transfer that this side has partly
    * received.
    */

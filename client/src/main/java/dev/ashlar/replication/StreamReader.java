@@ -97,6 +97,8 @@ public final class StreamReader {
       case Change.Data m ->
           m.bytes().length <= Change.MAX_DATA_BYTES && isRange(m.offset(), m.bytes().length);
       case Change.Hole m -> isRange(m.offset(), m.length());
+      case Change.Clone m ->
+          isRange(m.offset(), m.length()) && isRange(m.sourceOffset(), m.length());
       case Change.Create m -> m.metadata().size() >= 0;
       case Change.Update m -> m.metadata().size() >= 0;
       default -> true;

@@ -19,9 +19,19 @@ public final class StreamWriter implements ChangeSink {
   static final int MAX_RECORD_BYTES = 16 << 20;
 
   private final DataOutputStream out;
+  private final boolean clones;
   private int checksum;
 
+  /** For a stream that every release can receive. */
   public StreamWriter(OutputStream target) {
+    this(target, false);
+  }
+
+  /**
+   * @param clones whether the stream may have {@link Change.Clone}, which 0.4.0 cannot receive
+   */
+  public StreamWriter(OutputStream target, boolean clones) {
+    this.clones = clones;
     out = new DataOutputStream(new BufferedOutputStream(target, 256 << 10));
   }
 
@@ -33,6 +43,11 @@ public final class StreamWriter implements ChangeSink {
     crc.update(ByteBuffer.allocate(Integer.BYTES).putInt(previous).array());
     crc.update(record);
     return (int) crc.getValue();
+  }
+
+  @Override
+  public boolean acceptsClones() {
+    return clones;
   }
 
   @Override

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Difference;
@@ -31,18 +32,32 @@ import org.jspecify.annotations.Nullable;
 final class TreeDifferences {
   private static final int PAGE = 1_000;
 
+  private final AshlarFileSystem oldFs;
   private final AshlarFileSystem fs;
   private final long from;
   private final long to;
+  private final boolean related;
   private final Locator inOld;
   private final Locator inNew;
 
   TreeDifferences(AshlarFileSystem fs, long from, long to) {
+    this(fs, from, fs, to, true);
+  }
+
+  private TreeDifferences(
+      AshlarFileSystem oldFs, long from, AshlarFileSystem fs, long to, boolean related) {
+    this.oldFs = oldFs;
     this.fs = fs;
     this.from = from;
     this.to = to;
-    inOld = new Locator(fs, from);
-    inNew = new Locator(fs, to);
+    this.related = related;
+    inOld = new Locator(fs, related ? from : 0);
+    inNew = new Locator(fs, related ? to : 0);
+  }
+
+  /** For two unrelated directories, in which every object counts as replaced. */
+  static TreeDifferences byName(AshlarFileSystem oldFs, long from, AshlarFileSystem fs, long to) {
+    return new TreeDifferences(oldFs, from, fs, to, false);
   }
 
   /** Visits the entries that were added, removed or given to another object. */
@@ -52,6 +67,10 @@ final class TreeDifferences {
 
   /** Visits the objects whose attributes or content may differ. */
   void objects(Snapshots.Visitor<Difference> visitor) throws IOException {
+    if (!related) {
+      walk(_ -> {}, visitor);
+      return;
+    }
     fs.snapshots().compare(from, to, false, visitor);
     walk(
         _ -> {},
@@ -95,7 +114,7 @@ final class TreeDifferences {
     return isSameInode(before, after) && before.version() == after.version();
   }
 
-  private static boolean isSameInode(Attr before, Attr after) {
+  static boolean isSameInode(Attr before, Attr after) {
     return SnapshotIds.inode(before.inode()) == SnapshotIds.inode(after.inode());
   }
 
@@ -130,21 +149,31 @@ final class TreeDifferences {
                   after,
                   false);
           pairs.visit(pair);
-          if (after.isDirectory()) {
+          if (after.isDirectory() && (related || !ClusterDirectories.isUpload(pair.newPath()))) {
             directories.push(pair);
           }
         };
-    fs.snapshots()
-        .compare(
-            from,
-            to,
-            true,
-            entry -> {
-              each.visit(entry);
-              while (!directories.isEmpty()) {
-                compareListings(directories.pop(), each);
-              }
-            });
+    if (related) {
+      fs.snapshots()
+          .compare(
+              from,
+              to,
+              true,
+              entry -> {
+                each.visit(entry);
+                compareAll(directories, each);
+              });
+    } else {
+      directories.push(new Difference("/", "/", "", oldFs.getattr(from), fs.getattr(to), false));
+      compareAll(directories, each);
+    }
+  }
+
+  private void compareAll(Deque<Difference> directories, Snapshots.Visitor<Difference> visitor)
+      throws IOException {
+    while (!directories.isEmpty()) {
+      compareListings(directories.pop(), visitor);
+    }
   }
 
   private boolean isReplacement(Attr before, Attr after) throws AshlarException {
@@ -155,19 +184,19 @@ final class TreeDifferences {
         && inNew.take(before) == null
         && inOld.take(after) == null
         && (type != NodeType.SYMLINK
-            || fs.readlink(before.inode()).equals(fs.readlink(after.inode())));
+            || oldFs.readlink(before.inode()).equals(fs.readlink(after.inode())));
   }
 
   private void compareListings(Difference pair, Snapshots.Visitor<Difference> visitor)
       throws IOException {
-    Listing old = new Listing(Objects.requireNonNull(pair.before()).inode(), inNew);
-    Listing now = new Listing(Objects.requireNonNull(pair.after()).inode(), inOld);
+    Listing old = new Listing(oldFs, Objects.requireNonNull(pair.before()).inode(), inNew);
+    Listing now = new Listing(fs, Objects.requireNonNull(pair.after()).inode(), inOld);
     for (String name = first(old.name(), now.name());
         name != null;
         name = first(old.name(), now.name())) {
       Attr before = old.take(name);
       Attr after = now.take(name);
-      if (before == null || after == null || !isSameInode(before, after)) {
+      if (before == null || after == null || !related || !isSameInode(before, after)) {
         visitor.visit(new Difference(pair.oldPath(), pair.newPath(), name, before, after, false));
       }
     }
@@ -182,14 +211,16 @@ final class TreeDifferences {
   }
 
   /** The entries of a directory, in the masters' order. */
-  private final class Listing {
+  private static final class Listing {
+    private final AshlarFileSystem fs;
     private final long directory;
     private final Locator other;
     private final Deque<MasterReply.Entry> page = new ArrayDeque<>();
     private String last = "";
     private boolean more = true;
 
-    Listing(long directory, Locator other) {
+    Listing(AshlarFileSystem fs, long directory, Locator other) {
+      this.fs = fs;
       this.directory = directory;
       this.other = other;
     }

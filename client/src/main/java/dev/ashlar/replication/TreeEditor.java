@@ -134,6 +134,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     if (open != null
         && !(change instanceof Change.Data
             || change instanceof Change.Hole
+            || change instanceof Change.Clone
             || change instanceof Change.Close)) {
       throw invalid("a file is not closed");
     }
@@ -147,6 +148,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       case Change.Update m -> update(m);
       case Change.Data m -> content().add(m, m.offset(), m.bytes().length);
       case Change.Hole m -> content().add(m, m.offset(), m.length());
+      case Change.Clone m -> cloneRange(m);
       case Change.Close _ -> closeObject();
       case Change.End m -> end(m.root());
     }
@@ -165,6 +167,29 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   /** Gives the open file the content of one in the same cluster. */
   void cloneContent(@Nullable Attr before, Attr source) throws AshlarException {
     content().cloneFrom(before, source);
+  }
+
+  private void cloneRange(Change.Clone m) throws IOException {
+    FileEditor content = content();
+    Attr source = m.basePath().isEmpty() ? created(m.link()) : base.entry(m.basePath()).attr();
+    if (NodeType.of(source) != NodeType.FILE || m.sourceOffset() > source.size() - m.length()) {
+      throw invalid("it clones a range that no file has");
+    }
+    content.addClone(m, source.inode());
+  }
+
+  /** The new file with a link number, which a background task may still be writing. */
+  private Attr created(long link) throws IOException {
+    trash.create();
+    Attr file = find(fs, trash.inode(), Trash.nameOfLink(link));
+    if (file == null) {
+      tasks.drain();
+      file = find(fs, trash.inode(), Trash.nameOfLink(link));
+    }
+    if (file == null) {
+      throw invalid("it clones a file that it has not created");
+    }
+    return file;
   }
 
   private FileEditor content() throws AshlarException {

@@ -1,14 +1,17 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -26,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 public final class TreeReceiver implements Replica.Receiver {
   /** The name of the marker, also among the snapshots of a volume. */
-  public static final String MARKER = "receive-in-progress";
+  public static final String MARKER = ReceiveMarker.NAME;
 
   private static final class Modified extends IOException {
     private static final long serialVersionUID = 1L;
@@ -43,23 +46,33 @@ public final class TreeReceiver implements Replica.Receiver {
   private final Change.Header header;
   private final Consumer<String> notices;
   private final TreeLock lock;
+
+  /** The directories that this transfer has created, innermost first. */
+  private final List<String> created;
+
   private @Nullable Snapshot marker;
+
+  /** Has the changes that this transfer has undone by force. */
+  private @Nullable Snapshot forced;
+
   private @Nullable TreeEditor editor;
   private long heartbeatNs;
 
   private TreeReceiver(
-      AshlarFileSystem fs, World world, String path, Change.Header header, Consumer<String> notices)
+      AshlarFileSystem fs,
+      World world,
+      String path,
+      Change.Header header,
+      Consumer<String> notices,
+      List<String> created)
       throws AshlarException {
+    this.created = created;
     this.fs = fs;
     this.world = world;
     this.path = path;
     this.header = header;
     this.notices = notices;
-    if (header.volumeBytes() != 0) {
-      throw new AshlarException(
-          ErrorCode.INVALID, "This is the stream of a volume: use 'ashlar volume receive'");
-    }
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.STEPWISE, "Receiving a snapshot");
+
     directory = (header.base().isEmpty() ? fs.mkdirs(path, 0755) : fs.resolve(path).attr()).inode();
     lock = new TreeLock(fs, directory);
   }
@@ -78,14 +91,49 @@ public final class TreeReceiver implements Replica.Receiver {
       boolean force,
       Consumer<String> notices)
       throws IOException {
-    TreeReceiver receiver = new TreeReceiver(fs, world, path, header, notices);
+    if (header.volumeBytes() != 0) {
+      throw new AshlarException(
+          ErrorCode.INVALID, "This is the stream of a volume: use 'ashlar volume receive'");
+    }
+    FeatureLevel.require(fs.featureLevel(), FeatureLevel.STEPWISE, "Receiving a snapshot");
+    List<String> missing = new ArrayList<>();
+    for (String at = Paths.normalize(path); !exists(fs, at); at = Paths.parent(at)) {
+      missing.add(at);
+    }
+    TreeReceiver receiver = null;
     try {
+      receiver = new TreeReceiver(fs, world, path, header, notices, missing);
       receiver.prepare(force);
       return receiver;
     } catch (IOException | RuntimeException e) {
-      try (receiver) {
+      try (var _ = receiver) {
+        removeEmpty(fs, missing);
         throw e;
       }
+    }
+  }
+
+  static boolean exists(AshlarFileSystem fs, String path) throws AshlarException {
+    try {
+      var _ = fs.resolve(path);
+      return true;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private static void removeEmpty(AshlarFileSystem fs, List<String> directories) {
+    try {
+      for (String directory : directories) {
+        if (exists(fs, directory)) {
+          fs.rmdir(fs.resolve(Paths.parent(directory)).attr().inode(), Paths.name(directory));
+        }
+      }
+    } catch (AshlarException e) {
+      // Someone else uses it by now, or the caller is reporting that the cluster has failed.
     }
   }
 
@@ -139,29 +187,38 @@ public final class TreeReceiver implements Replica.Receiver {
               + " has not received: send that first, or give --since a snapshot that both sides have");
     }
     Snapshot left = find(snapshots, snapshot -> snapshot.name().equals(MARKER));
-    boolean resumes = left != null && resumeOrUndo(left, snapshots, force);
-    Snapshot frozen = left != null && resumes ? left : createMarker();
-    String changed = firstChange(base, frozen);
-    if (changed != null) {
+    if (left != null && base != null && base.id() > left.id()) {
+      fs.snapshots().delete(directory, MARKER); // this transfer starts from what that one left
+      left = null;
+    }
+    Snapshot frozen = left == null ? createMarker() : left;
+    Restorer restorer = base == null ? null : new Restorer(fs, world, lock, base);
+    try {
+      if (mustUndo(base, frozen, force)) {
+        forced = Objects.requireNonNull(restorer).takeSafety();
+      }
+    } catch (AshlarException e) {
+      if (left == null) {
+        fs.snapshots().delete(directory, MARKER);
+      }
+      throw e;
+    }
+    boolean resumes = false;
+    if (forced != null) {
+      notices.accept(
+          "Undoing the changes since '"
+              + header.base()
+              + "'; "
+              + path
+              + "@"
+              + forced.name()
+              + " has the state before");
+      Objects.requireNonNull(restorer).restoreAll(forced);
       fs.snapshots().delete(directory, MARKER);
-      if (base == null) {
-        throw new AshlarException(
-            ErrorCode.NOT_EMPTY,
-            path
-                + " is not empty, and has no snapshot in common with the source: give a new or empty directory");
-      }
-      if (!force) {
-        throw new AshlarException(
-            ErrorCode.CONFLICT,
-            path
-                + " has changed since its snapshot '"
-                + base.name()
-                + "', for example "
-                + changed
-                + ": see 'ashlar snapshot diff', and add --force to undo the changes");
-      }
-      var _ = returnTo(base, "Undoing the changes since '" + base.name() + "'");
       frozen = createMarker();
+    } else if (left != null) {
+      resumes = resumeOrUndo(left, snapshots, force);
+      frozen = resumes ? left : createMarker();
     }
     marker = frozen;
     heartbeatNs = world.nanoTime() - LateChanges.HEARTBEAT.toNanos();
@@ -172,7 +229,34 @@ public final class TreeReceiver implements Replica.Receiver {
             world,
             frozen.root(),
             frozen.id(),
-            resumes && changed == null ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
+            resumes ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
+  }
+
+  /** Whether the directory has changed since the base. Fails unless that may be undone. */
+  private boolean mustUndo(@Nullable Snapshot base, Snapshot frozen, boolean force)
+      throws IOException {
+    String changed = firstChange(base, frozen);
+    if (changed == null) {
+      return false;
+    }
+    if (base == null) {
+      throw new AshlarException(
+          ErrorCode.NOT_EMPTY,
+          path
+              + " is not empty, and has no snapshot in common with the source: give a new or empty directory, or let 'ashlar replicate --force' compare the two and replace its content");
+    }
+    if (!force) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          path
+              + " has changed since its snapshot '"
+              + base.name()
+              + "', for example "
+              + changed
+              + ": see 'ashlar snapshot diff', and add --force to undo the changes");
+    }
+    Restorer.requireRemovable(fs, directory, base.root(), _ -> false);
+    return true;
   }
 
   private Snapshot createMarker() throws AshlarException {
@@ -203,6 +287,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + "', and add --force to undo the changes");
     }
     if (late == LateChanges.FOREIGN || undoing != null || left.guid() != header.transfer()) {
+      Restorer.requireRemovable(fs, directory, left.root(), _ -> false);
       var _ = returnTo(left, "Undoing an interrupted transfer");
       fs.snapshots().delete(directory, MARKER);
       return false;
@@ -286,6 +371,11 @@ public final class TreeReceiver implements Replica.Receiver {
   }
 
   @Override
+  public boolean acceptsClones() {
+    return true;
+  }
+
+  @Override
   public void undo() {
     if (editor == null) {
       return;
@@ -293,8 +383,14 @@ public final class TreeReceiver implements Replica.Receiver {
     editor.close();
     try {
       lock.check();
-      fs.snapshots().delete(directory, returnTo(Objects.requireNonNull(marker), null).name());
+      Snapshot earlier = forced == null ? Objects.requireNonNull(marker) : forced;
+      fs.snapshots().delete(directory, returnTo(earlier, null).name());
       fs.snapshots().delete(directory, MARKER);
+      if (forced != null) {
+        fs.snapshots().delete(directory, forced.name());
+        notices.accept(path + " has its changes back");
+      }
+      removeEmpty(fs, created);
     } catch (IOException e) {
       notices.accept(
           path

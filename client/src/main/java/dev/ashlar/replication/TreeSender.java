@@ -2,6 +2,7 @@ package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
@@ -16,7 +17,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +39,11 @@ final class TreeSender implements AutoCloseable {
   private final OrderedTasks tasks;
   private final Set<Long> linked = new HashSet<>();
   private Locator inBase;
+  private @Nullable CloneIndex clones;
+
+  /** The cluster of the base, if that is not an earlier state of the same directory. */
+  private @Nullable AshlarFileSystem compared;
+
   private Predicate<String> skipped = _ -> false;
 
   /**
@@ -63,19 +68,37 @@ final class TreeSender implements AutoCloseable {
    */
   void sendTree(long from, long to) throws IOException {
     inBase = new Locator(fs, from);
+    findClones(from, to);
     Attr root = fs.getattr(to);
     if (from == 0) {
       emit(new Change.Enter("/"));
       sendBelow("/", new MasterReply.Entry("", root), false);
     } else {
-      Locator inNew = new Locator(fs, to);
-      TreeDifferences differences = new TreeDifferences(fs, from, to);
-      differences.entries(entry -> detach(entry, inNew));
-      differences.entries(this::attach);
-      differences.objects(this::update);
+      sendChanges(new TreeDifferences(fs, from, to), new Locator(fs, to));
     }
     tasks.drain();
     sink.accept(new Change.End(metadata(root)));
+  }
+
+  /** Sends what an unrelated directory lacks. That reads all files which both have by name. */
+  void sendComparison(AshlarFileSystem other, long from, long to) throws IOException {
+    compared = other;
+    findClones(0, to);
+    sendChanges(TreeDifferences.byName(other, from, fs, to), new Locator(fs, 0));
+    tasks.drain();
+    sink.accept(new Change.End(metadata(fs.getattr(to))));
+  }
+
+  private void sendChanges(TreeDifferences differences, Locator inNew) throws IOException {
+    differences.entries(entry -> detach(entry, inNew));
+    differences.entries(this::attach);
+    differences.objects(this::update);
+  }
+
+  private void findClones(long from, long to) throws AshlarException {
+    if (sink.acceptsClones() && fs.featureLevel() >= FeatureLevel.CLONE_STREAMS) {
+      clones = new CloneIndex(fs, from, to);
+    }
   }
 
   /**
@@ -90,7 +113,7 @@ final class TreeSender implements AutoCloseable {
     if (directories.isEmpty()
         && before != null
         && SnapshotIds.inode(before.inode()) == SnapshotIds.inode(entry.attr().inode())) {
-      sendObject(before, entry.attr(), metadata -> new Change.Update(path, metadata));
+      sendObject(before, null, entry.attr(), (metadata, _) -> new Change.Update(path, metadata));
     } else {
       if (before != null) {
         if (before.isDirectory()) {
@@ -102,7 +125,7 @@ final class TreeSender implements AutoCloseable {
       for (MasterReply.Entry directory : directories) {
         emit(new Change.Create(directory.name(), metadata(directory.attr()), 0));
       }
-      add("/", entry);
+      add("/", entry, null);
       for (MasterReply.Entry _ : directories) {
         emit(new Change.Close());
       }
@@ -156,12 +179,24 @@ final class TreeSender implements AutoCloseable {
     String path = Subtrees.child(entry.oldPath(), entry.name());
     if (added != null && !skipped.test(path)) {
       emit(new Change.Enter(entry.oldPath()));
-      add(path, new MasterReply.Entry(entry.name(), added));
+      Attr old = entry.before();
+      add(
+          path,
+          new MasterReply.Entry(entry.name(), added),
+          old == null || !sink.acceptsClones() ? null : original(old, path));
     }
   }
 
-  private void add(String path, MasterReply.Entry entry) throws IOException {
-    if (addOne(entry)) {
+  /** The file of the receiver with which one is compared; null if there is no comparison. */
+  private ContentSender.@Nullable Original original(Attr old, String basePath) {
+    return compared == null || NodeType.of(old) != NodeType.FILE || old.size() == 0
+        ? null
+        : new ContentSender.Original(compared, old, basePath);
+  }
+
+  private void add(String path, MasterReply.Entry entry, ContentSender.@Nullable Original original)
+      throws IOException {
+    if (addOne(entry, original)) {
       sendBelow(path, entry, true);
     }
   }
@@ -182,7 +217,7 @@ final class TreeSender implements AutoCloseable {
           @Override
           public boolean visit(long parent, String path, MasterReply.Entry entry)
               throws IOException {
-            return !skipped.test(path) && addOne(entry);
+            return !skipped.test(path) && addOne(entry, null);
           }
 
           @Override
@@ -195,7 +230,8 @@ final class TreeSender implements AutoCloseable {
   }
 
   /** Returns whether the entry is a new directory, which stays open. */
-  private boolean addOne(MasterReply.Entry entry) throws IOException {
+  private boolean addOne(MasterReply.Entry entry, ContentSender.@Nullable Original original)
+      throws IOException {
     Attr attr = entry.attr();
     TreeReply.Located known = inBase.take(attr);
     long link = attr.isDirectory() || attr.links() < 2 ? 0 : SnapshotIds.inode(attr.inode());
@@ -210,7 +246,13 @@ final class TreeSender implements AutoCloseable {
       });
       return true;
     } else {
-      sendObject(null, attr, metadata -> new Change.Create(entry.name(), metadata, link));
+      sendObject(
+          null,
+          original,
+          attr,
+          (metadata, shared) ->
+              new Change.Create(
+                  entry.name(), metadata, shared ? SnapshotIds.inode(attr.inode()) : link));
     }
     return false;
   }
@@ -218,34 +260,76 @@ final class TreeSender implements AutoCloseable {
   private void update(TreeReply.Difference inode) throws IOException {
     if (!inode.oldPath().equals("/") && !skipped.test(inode.oldPath())) {
       sendObject(
-          inode.before(),
+          compared == null ? inode.before() : null,
+          original(Objects.requireNonNull(inode.before()), ""),
           Objects.requireNonNull(inode.after()),
-          metadata -> new Change.Update(inode.oldPath(), metadata));
+          (metadata, _) -> new Change.Update(inode.oldPath(), metadata));
     }
   }
 
+  /** Builds the first record of an object. */
+  private interface Opening {
+    /**
+     * @param shared whether later records may clone its data
+     */
+    Change of(Change.Metadata metadata, boolean shared);
+  }
+
+  /**
+   * @param before its earlier version, if the receiver has that
+   * @param original an unrelated file that the receiver has in its place
+   */
   private void sendObject(
-      @Nullable Attr before, Attr attr, Function<Change.Metadata, Change> opening)
+      @Nullable Attr before, ContentSender.@Nullable Original original, Attr attr, Opening opening)
       throws IOException {
-    boolean file = NodeType.of(attr) == NodeType.FILE;
-    boolean readAhead = file && local == null && attr.size() <= SMALL_BYTES;
+    boolean content =
+        NodeType.of(attr) == NodeType.FILE
+            && (before == null || !TreeDifferences.isSameVersion(before, attr));
     tasks.start(() -> {
-      List<Change> records = new ArrayList<>(List.of(opening.apply(metadata(attr))));
+      CloneIndex.Clones found =
+          clones == null || !content || original != null || attr.size() == 0
+              ? CloneIndex.Clones.NONE
+              : clones.search(before, attr);
+      CloneIndex index = found.equals(CloneIndex.Clones.NONE) ? null : clones;
+      Change first = opening.of(metadata(attr), found.shared());
+      Content rest =
+          target -> {
+            if (content && original != null) {
+              ContentSender.sendDifferences(fs, original, attr, target);
+              return;
+            }
+            if (content && local != null) {
+              local.cloneContent(before, attr);
+            } else if (content) {
+              ContentSender.send(fs, before, attr, index, target);
+            }
+            target.accept(new Change.Close());
+          };
+      List<Change> records = new ArrayList<>(List.of(first));
+      boolean readAhead = local == null && index == null && attr.size() <= SMALL_BYTES;
       if (readAhead) {
-        ContentSender.send(fs, before, attr, records::add);
+        rest.sendTo(records::add);
       }
       return () -> {
         for (Change record : records) {
           sink.accept(record);
         }
-        if (file && local != null) {
-          local.cloneContent(before, attr);
-        } else if (file && !readAhead) {
-          ContentSender.send(fs, before, attr, sink);
+        if (index != null) {
+          index.load(found);
         }
-        sink.accept(new Change.Close());
+        if (!readAhead) {
+          rest.sendTo(sink);
+        }
+        if (index != null && found.shared() && first instanceof Change.Create) {
+          index.sent(attr);
+        }
       };
     });
+  }
+
+  /** The records of an object after its first. */
+  private interface Content {
+    void sendTo(ChangeSink sink) throws IOException;
   }
 
   private Change.Metadata metadata(Attr attr) throws AshlarException {

@@ -35,6 +35,7 @@ class StreamReaderTest {
           new Change.Link("g", 1),
           new Change.Update("/x", FILE),
           new Change.Hole(0, 1),
+          new Change.Clone(1, 2, "/x", 0, 3),
           new Change.Close(),
           new Change.End(FILE));
 

@@ -4,10 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.OpenFile;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
@@ -43,6 +46,39 @@ record RandomTree(AshlarFileSystem fs, PosixFileSystem posix, long root, Random 
         changeOnce();
       } catch (AshlarException e) {
         assertTrue(REFUSALS.contains(e.code()), e::toString);
+      }
+    }
+  }
+
+  /** Clones whole files and ranges between the files of the tree. */
+  void cloneSome(int steps) throws IOException {
+    for (int step = 0; step < steps; step++) {
+      List<Attr> files = new ArrayList<>();
+      collectFiles(root, files);
+      Attr source = files.get(random.nextInt(files.size()));
+      if (random.nextBoolean()) {
+        fs.cloneFile(source.inode(), directory(), "c" + random.nextInt(9), StageOptions.DEFAULT);
+      } else {
+        FileHandle target =
+            fs.open(files.get(random.nextInt(files.size())).inode(), OpenMode.WRITE);
+        long offset = random.nextLong(source.size());
+        fs.cloneRange(
+            source.inode(),
+            offset,
+            target,
+            source.size() + random.nextInt(9_000),
+            source.size() - offset);
+        fs.release(target);
+      }
+    }
+  }
+
+  private void collectFiles(long directory, List<Attr> files) throws IOException {
+    for (Attr attr : fs.stream(directory).map(MasterReply.Entry::attr).toList()) {
+      if (attr.isDirectory()) {
+        collectFiles(attr.inode(), files);
+      } else if (NodeType.of(attr) == NodeType.FILE && attr.size() > 0) {
+        files.add(attr);
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,6 +11,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -26,7 +28,9 @@ import dev.ashlar.replication.StreamWriter;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -161,6 +165,119 @@ class TreeReplicationTest {
     assertEquals(describe("/source"), describe("/copy"));
   }
 
+  private byte[] withClones(Replica.Point base, Replica.Point snapshot) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    StreamWriter writer = new StreamWriter(bytes, true);
+    writer.accept(source.header(base, snapshot));
+    source.send(base, snapshot, writer);
+    return bytes.toByteArray();
+  }
+
+  @Test
+  void clonesOfOldAndNewFilesSendTheirDataOnce() throws IOException {
+    put(tree.root(), "old", 1_000_000);
+    long old = fs.lookup(tree.root(), "old").inode();
+    fs.cloneFile(old, tree.root(), "twin", StageOptions.DEFAULT);
+    Replica.Point base = source.snapshot("a", true);
+    byte[] full = withClones(null, base);
+    assertTrue(full.length < encode(changes(null, base)).length - 999_000);
+    receive(full, false);
+
+    fs.cloneFile(old, tree.root(), "moved", StageOptions.DEFAULT);
+    fs.unlink(tree.root(), "old");
+    fs.unlink(tree.root(), "twin");
+    put(tree.root(), "small", 50_000);
+    for (int i = 0; i < 4; i++) {
+      fs.cloneFile(
+          fs.lookup(tree.root(), "small").inode(), tree.root(), "s" + i, StageOptions.DEFAULT);
+    }
+    byte[] changes = withClones(base, source.snapshot("b", true));
+    assertTrue(changes.length < 55_000, changes.length + " bytes");
+    receive(changes, false);
+    assertEquals(describe("/source"), describe("/copy"));
+  }
+
+  @Test
+  void storedStreamsWithClonesAreReceived() throws IOException {
+    for (String name : List.of("full", "changes")) {
+      try (InputStream stream =
+          getClass().getResourceAsStream("/compat/clones-" + name + ".stream")) {
+        receive(stream.readAllBytes(), false);
+      }
+    }
+    for (String name : List.of("first", "second", "third")) {
+      FixtureFiles.expect(
+          fs,
+          top.substring(1) + "/copy/" + name,
+          "shared by all clones".getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
+  @Test
+  void randomClonesArriveIntact() throws IOException {
+    Replica.Point base = null;
+    for (int round = 0; round < 5; round++) {
+      put(tree.root(), "new" + round, 30_000);
+      tree.cloneSome(8);
+      tree.change(15);
+      Replica.Point next = source.snapshot("s" + round, true);
+      receive(withClones(base, next), false);
+      assertEquals(describe("/source"), describe("/copy"));
+      base = next;
+    }
+  }
+
+  @Test
+  void refusedReceiveChangesNothing() throws IOException {
+    Replica.Point base = source.snapshot("a", true);
+    byte[] full = encode(changes(null, base));
+    assertThrows(
+        AshlarException.class,
+        () ->
+            replica("/new/copy")
+                .receive(
+                    new StreamReader(new ByteArrayInputStream(full, 0, full.length - 1)),
+                    false,
+                    _ -> {}));
+    assertEquals(
+        List.of("source"),
+        fs.stream(fs.resolve(top).attr().inode()).map(MasterReply.Entry::name).toList());
+
+    receive(full, false);
+    tree.change(10);
+    byte[] next = encode(changes(base, source.snapshot("b", true)));
+    long local = fs.mkdirs(top + "/copy/local", 0755).inode();
+    put(local, "file", 9);
+    fs.snapshots().create(local, "own");
+    List<String> changed = describe("/copy");
+    List<Replica.Point> snapshots = copy.snapshots();
+    assertEquals(
+        ErrorCode.NOT_EMPTY, assertThrows(AshlarException.class, () -> receive(next, true)).code());
+    assertEquals(changed, describe("/copy"));
+    fs.snapshots().delete(local, "own");
+    assertThrows(AshlarException.class, () -> receive(Arrays.copyOf(next, next.length - 1), true));
+    assertEquals(changed, describe("/copy"));
+    assertEquals(snapshots, copy.snapshots());
+    assertTrue(copy.interrupted().isEmpty());
+  }
+
+  private boolean isAbandoned() throws IOException {
+    return fs.admin().health().reasons().stream()
+        .anyMatch(reason ->
+            reason.code().equals("RECEIVE_ABANDONED") && reason.message().contains(top + "/copy "));
+  }
+
+  @Test
+  void healthReportsAnAbandonedReceive() throws IOException {
+    Replica.Point snapshot = source.snapshot("a", true);
+    try (var _ = copy.receive(source.header(null, snapshot), false)) {
+      assertFalse(isAbandoned());
+    }
+    assertTrue(isAbandoned());
+    receive(encode(changes(null, snapshot)), false);
+    assertFalse(isAbandoned());
+  }
+
   @Test
   void aTruncatedOrDamagedStreamLeavesTheLastGoodState() throws IOException {
     Replica.Point base = transfer(null, "a");
@@ -234,6 +351,8 @@ class TreeReplicationTest {
       assertEquals(1, source.snapshots().size());
       assertTrue(copy.snapshots().size() <= 2);
       tree.change(40);
+      put(tree.root(), "new" + round, 9_000);
+      tree.cloneSome(4);
     }
     assertTrue(interruptions > 0);
   }
@@ -292,7 +411,7 @@ class TreeReplicationTest {
     String path = paths.get(random.nextInt(paths.size()));
     Change.Metadata file = new Change.Metadata(0100666, 7, 7, 1, 3, 0, "", "", List.of());
     Change data = new Change.Data(0, new byte[] {1, 2, 3});
-    return switch (random.nextInt(7)) {
+    return switch (random.nextInt(8)) {
       case 0 ->
           List.of(
               new Change.Enter(path),
@@ -303,6 +422,12 @@ class TreeReplicationTest {
       case 2 -> List.of(new Change.Update(path, file), data, new Change.Close());
       case 3 -> List.of(new Change.Detach(path, random.nextBoolean()));
       case 4 -> List.of(new Change.Attach("taken", path));
+      case 6 ->
+          List.of(
+              new Change.Enter("/"),
+              new Change.Create("cloned", file, 0),
+              new Change.Clone(0, 3, path, random.nextInt(3), 0),
+              new Change.Close());
       case 5 -> List.of(new Change.Link(path, random.nextInt(3)));
       default -> List.of(valid.get(1 + random.nextInt(valid.size() - 1)));
     };

@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,6 +14,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
+import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
@@ -202,6 +204,9 @@ class VolumeReplicationTest {
 
     write(copyName, 5);
     byte[] changed = content(copyName.toString());
+    assertThrows(
+        AshlarException.class, () -> receive(Arrays.copyOf(changes, changes.length - 1), true));
+    assertEquals(1, volumes.info(copyName).snapshots().size());
     assertEquals(
         ErrorCode.CONFLICT,
         assertThrows(AshlarException.class, () -> receive(changes, false)).code());
@@ -237,12 +242,20 @@ class VolumeReplicationTest {
     assertArrayEquals(content(name.toString()), content(copyName.toString()));
   }
 
+  private boolean isAbandoned() throws IOException {
+    return fs.admin().health().reasons().stream()
+        .anyMatch(reason ->
+            reason.code().equals("RECEIVE_ABANDONED") && reason.message().contains(copyName + "@"));
+  }
+
   @Test
   void interruptedTransferOfAnotherSnapshotIsNotResumed() throws IOException {
     try (Replica.Receiver abandoned =
         copy.receive(source.header(null, source.snapshot("a", true)), false)) {
       assertEquals(0, abandoned.delivered());
+      assertFalse(isAbandoned());
     }
+    Await.until("the health warning", VolumeRig.LIMIT, this::isAbandoned);
     volumes.resize(name, SIZE / 2, true);
     receive(stream(null, source.snapshot("b", true)), false);
     assertArrayEquals(content(name + "@b"), content(copyName.toString()));

@@ -31,6 +31,7 @@ public final class FeatureLevel {
 
   /** Snapshots can be locked and held. */
   public static final int SNAPSHOT_LOCKS = 5;
+
   /** The masters find the clones of a file, so that streams can refer to them. */
   public static final int CLONE_STREAMS = 5;
 

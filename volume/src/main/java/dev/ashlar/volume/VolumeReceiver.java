@@ -43,6 +43,9 @@ final class VolumeReceiver implements Replica.Receiver {
   /** The open marker. Null if the snapshot is already there. */
   private @Nullable AttachedVolume work;
 
+  /** Has the content that this transfer would replace by force. */
+  private @Nullable VolumeName forced;
+
   private long inode;
   private long delivered;
   private long end;
@@ -173,6 +176,7 @@ final class VolumeReceiver implements Replica.Receiver {
                 catalog.world.wallMs(),
                 snapshots.stream().map(Replica.Point::name).toList()));
     replica.volumes().snapshot(safety);
+    forced = safety;
     replica
         .notices()
         .accept("The content of volume " + name + " will be replaced; " + safety + " has it");
@@ -288,6 +292,10 @@ final class VolumeReceiver implements Replica.Receiver {
     try {
       if (work != null && !work.isFenced()) {
         catalog.fs.unlink(catalog.directory(), marker.toString());
+        if (forced != null) {
+          replica.volumes().remove(forced);
+          replica.notices().accept(name.title() + " keeps its content");
+        }
       }
     } catch (AshlarException e) {
       replica

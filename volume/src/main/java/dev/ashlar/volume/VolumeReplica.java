@@ -10,6 +10,7 @@ import dev.ashlar.replication.OrderedTasks;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.TreeReceiver;
+import dev.ashlar.replication.internal.DifferenceFilter;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -110,6 +111,21 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
       tasks.drain();
     }
     sink.accept(new Change.End(null));
+  }
+
+  @Override
+  public void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
+      throws IOException {
+    VolumeReplica copy = (VolumeReplica) other;
+    try (VolumeDiff original = copy.volumes.diff(null, copy.at(base.name()))) {
+      long common = Math.min(original.size(), header(null, snapshot).volumeBytes());
+      send(null, snapshot, new DifferenceFilter(sink, original::read, common, ""));
+    }
+  }
+
+  @Override
+  public boolean hasContent() throws AshlarException {
+    return catalog.find(name).isPresent();
   }
 
   private static void sendData(

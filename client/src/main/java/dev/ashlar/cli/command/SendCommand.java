@@ -47,7 +47,10 @@ public final class SendCommand implements CliCommand {
 
   @Override
   public Options options() {
-    return Connection.options().addOption(SnapshotStreams.sinceOption());
+    return Connection.options()
+        .addOption(SnapshotStreams.sinceOption())
+        .addOption(
+            null, "no-clones", false, "send cloned data in full, for a receiver of version 0.4.0");
   }
 
   @Override

@@ -55,7 +55,8 @@ public final class SnapshotStreams {
       Replica.Point snapshot = source.named(name);
       Replica.Point base = since == null ? null : source.named(since);
       ChangeSink sink =
-          new StreamWriter(Channels.newOutputStream(new StandardOutput(in.terminal())))
+          new StreamWriter(
+                  Channels.newOutputStream(new StandardOutput(in.terminal())), !in.has("no-clones"))
               .observed(change -> progress.bytes(change.dataBytes()));
       sink.accept(source.header(base, snapshot));
       source.send(base, snapshot, sink);

@@ -64,6 +64,13 @@ public final class TreeQueries {
             page.next());
       }
       case TreeRequest.LocateFiles m -> locate(m);
+      case TreeRequest.FindClones m -> {
+        requireWholeTree(m.to());
+        if (m.from() != 0) {
+          requireWholeTree(m.from());
+        }
+        yield new CloneSearch(t, m).page();
+      }
       case TreeRequest.GetFrozenAttr m -> new MasterReply.AttrReply(frozenAttr(visible(m.inode())));
       case TreeRequest.GetTreeUsage m -> usage(m.directory());
       case TreeRequest.ListQuotas m -> quotas(m.after());

@@ -71,6 +71,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           TreeRequest.ListSchedules _,
           TreeRequest.ListQuotas _,
           TreeRequest.LocateFiles _,
+          TreeRequest.FindClones _,
           TreeRequest.GetFrozenAttr _,
           NodeRequest.Query _,
           NodeRequest.GetDeleted _,

@@ -56,6 +56,7 @@ public final class RoleTable {
         TreeRequest.ListSchedules.class,
         TreeRequest.Compare.class,
         TreeRequest.LocateFiles.class,
+        TreeRequest.FindClones.class,
         TreeRequest.GetFrozenAttr.class,
         TreeRequest.GetTreeUsage.class,
         TreeRequest.ListQuotas.class,

@@ -138,4 +138,12 @@ public sealed interface TreeReply extends MasterReply.Tree {
    */
   @Tag(4101)
   record ProtectionPage(List<Protection> protections, byte[] next) implements TreeReply {}
+
+  /**
+   * @param earlier files of the earlier snapshot that have some of the data
+   * @param shared whether another file of the same snapshot has some of it
+   * @param next 0 on the last page
+   */
+  @Tag(4131)
+  record Clones(List<Located> earlier, boolean shared, long next) implements TreeReply {}
 }

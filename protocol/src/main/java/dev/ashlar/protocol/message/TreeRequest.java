@@ -68,4 +68,17 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    */
   @Tag(4100)
   record ListProtections(long directory, byte[] cursor) implements TreeRequest {}
+
+  /**
+   * Finds the files that share data with one in a snapshot. Answered by {@link TreeReply.Clones}.
+   * Needs {@link dev.ashlar.protocol.FeatureLevel#CLONE_STREAMS}.
+   *
+   * @param from the directory in an earlier snapshot, or 0
+   * @param to the directory in the snapshot of the file
+   * @param version data that this version of the file already had is left out; -1 for none
+   * @param offset 0, or the {@code next} of the previous page
+   */
+  @Tag(4130)
+  record FindClones(long from, long to, long inode, long version, long offset)
+      implements TreeRequest {}
 }

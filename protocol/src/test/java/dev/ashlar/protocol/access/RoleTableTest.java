@@ -34,7 +34,7 @@ class RoleTableTest {
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
-          OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend
+          OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           """;
   private static final String WRITE =
