@@ -2,6 +2,7 @@ package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
 import java.util.List;
@@ -23,6 +24,16 @@ public record ScheduleOptions(long everyMs, int keep) {
         CommandOptions.value(
             "keep", "N", "keep this many scheduled snapshots (default " + DEFAULT_KEEP + ")"),
         CommandOptions.flag("off", "end the schedule; its snapshots stay"));
+  }
+
+  /** The value of {@code --retain}, which must be present. */
+  public static Retention retention(Invocation in) throws UsageException {
+    try {
+      return Retention.parse(in.text("retain", ""));
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(
+          "--retain '" + in.terminal().printable(in.text("retain", "")) + "': " + e.getMessage());
+    }
   }
 
   public static ScheduleOptions of(Invocation in) throws UsageException {

@@ -1,0 +1,122 @@
+package dev.ashlar.protocol.internal;
+
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * How many hourly, daily, weekly, monthly and yearly snapshots stay. The first snapshot of a period
+ * stands for it, and only periods that have one count, so a pause in the snapshots removes none.
+ */
+@NullMarked
+public record Retention(Map<Period, Integer> counts) {
+  public static final Retention NONE = new Retention(Map.of());
+
+  private static final int MAX_KEPT = 1_000;
+  private static final Pattern TERM = Pattern.compile("([1-9][0-9]{0,3})([hdwmy])");
+
+  /** Calendar periods in UTC. A week starts on Monday. */
+  public enum Period {
+    HOUR,
+    DAY,
+    WEEK,
+    MONTH,
+    YEAR;
+
+    private char letter() {
+      return Character.toLowerCase(name().charAt(0));
+    }
+
+    private long number(Instant time) {
+      var utc = time.atOffset(ZoneOffset.UTC);
+      long day = utc.toLocalDate().toEpochDay();
+      return switch (this) {
+        case HOUR -> day * 24 + utc.getHour();
+        case DAY -> day;
+        case WEEK -> Math.floorDiv(day + 3, 7);
+        case MONTH -> utc.getYear() * 12L + utc.getMonthValue();
+        case YEAR -> utc.getYear();
+      };
+    }
+  }
+
+  /**
+   * Parses text such as {@code 24h,30d,12m} or {@code none}, or throws an IllegalArgumentException.
+   */
+  public static Retention parse(String text) {
+    if (text.equals("none")) {
+      return NONE;
+    }
+    Map<Period, Integer> counts = new EnumMap<>(Period.class);
+    for (String term : text.split(",", -1)) {
+      Matcher m = TERM.matcher(term.strip().toLowerCase(Locale.ROOT));
+      if (!m.matches()
+          || counts.put(Period.values()["hdwmy".indexOf(m.group(2))], Integer.valueOf(m.group(1)))
+              != null) {
+        throw new IllegalArgumentException(
+            "give the hours, days, weeks, months and years to keep, each at most once, as in 24h,30d,8w,12m,3y; or 'none'");
+      }
+    }
+    Retention retention = new Retention(Collections.unmodifiableMap(counts));
+    if (retention.maxKept() > MAX_KEPT) {
+      throw new IllegalArgumentException("keep at most " + MAX_KEPT + " snapshots in all");
+    }
+    return retention;
+  }
+
+  public boolean isEmpty() {
+    return counts.isEmpty();
+  }
+
+  public int maxKept() {
+    return counts.values().stream().mapToInt(Integer::intValue).sum();
+  }
+
+  /**
+   * The snapshots that neither this retention nor {@code keepLast} keeps.
+   *
+   * @param oldestFirst in the order of their creation
+   * @param now later snapshots are counted apart, so that a clock that is ahead evicts no others
+   */
+  public <T> List<T> expired(
+      List<T> oldestFirst, Function<T, Instant> time, int keepLast, Instant now) {
+    List<Instant> times = oldestFirst.stream().map(time).toList();
+    Set<Integer> kept = new HashSet<>();
+    counts.forEach((period, count) -> {
+      TreeMap<Long, Integer> past = new TreeMap<>();
+      TreeMap<Long, Integer> future = new TreeMap<>();
+      for (int i = 0; i < times.size(); i++) {
+        long number = period.number(times.get(i));
+        (number > period.number(now) ? future : past).putIfAbsent(number, i);
+      }
+      past.descendingMap().values().stream().limit(count).forEach(kept::add);
+      future.descendingMap().values().stream().limit(count).forEach(kept::add);
+    });
+    return IntStream.range(0, times.size() - keepLast)
+        .filter(i -> !kept.contains(i))
+        .mapToObj(oldestFirst::get)
+        .toList();
+  }
+
+  @Override
+  public String toString() {
+    return isEmpty()
+        ? "none"
+        : counts.entrySet().stream()
+            .map(e -> e.getValue() + "" + e.getKey().letter())
+            .collect(Collectors.joining(","));
+  }
+}
