@@ -28,6 +28,7 @@ import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +76,19 @@ public final class ClusterAdmin {
     return masters
         .query(new MasterRequest.GetInventory(), MasterReply.InventoryReply.class)
         .inventory();
+  }
+
+  /**
+   * Returns a time by which data may expire. It can be late by a day, but one wrong clock cannot
+   * advance it. Below feature level 5, it is the local time.
+   */
+  public Instant trustedTime() throws AshlarException {
+    return Instant.ofEpochMilli(
+        services.level().recentlyAtLeast(FeatureLevel.CLOCK_RECOVERY)
+            ? masters
+                .query(new MonitorRequest.GetTrustedTime(), MonitorReply.TrustedTime.class)
+                .ms()
+            : services.world().wallMs());
   }
 
   /** Returns the recent throughput of clients and rebuilds. */

@@ -38,6 +38,9 @@ public final class FeatureLevel {
   /** No snapshot freezes a part of a transfer. */
   public static final int RECEIVE_FENCE = 5;
 
+  /** The log's time goes back after a leader's clock was ahead. */
+  public static final int CLOCK_RECOVERY = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

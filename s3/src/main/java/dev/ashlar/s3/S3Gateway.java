@@ -13,7 +13,6 @@ import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -69,16 +68,17 @@ public final class S3Gateway implements AutoCloseable {
             Thread.ofVirtual().name("s3-upload-expiry").factory());
     var _ =
         sweeper.scheduleWithFixedDelay(
-            () -> expire(storage, clock.instant().minus(settings.uploadExpiry)),
+            () -> expire(storage, settings.uploadExpiry),
             0,
             Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
             TimeUnit.MILLISECONDS);
   }
 
-  private void expire(Storage storage, Instant before) {
+  private void expire(Storage storage, Duration expiry) {
     Map<String, Exception> failures;
     try {
-      failures = new Uploads(storage).discardIdle("", before);
+      failures =
+          new Uploads(storage).discardIdle("", storage.fs().admin().trustedTime().minus(expiry));
     } catch (IOException | RuntimeException e) {
       failures = Map.of(storage.root(), e);
     }

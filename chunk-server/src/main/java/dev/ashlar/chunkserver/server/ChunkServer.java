@@ -342,7 +342,8 @@ public final class ChunkServer implements AutoCloseable {
         FeatureLevel.LATEST,
         config.host(),
         reportedBlank,
-        prober.takeResults());
+        prober.takeResults(),
+        world.wallMs());
   }
 
   /**

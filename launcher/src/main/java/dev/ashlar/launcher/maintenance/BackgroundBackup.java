@@ -109,9 +109,13 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
   public Duration run() throws IOException {
     master.expectBackupsEvery(interval);
     List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
-    long dueMs =
-        backups.isEmpty() ? firstMs : backups.getFirst().info().timeMs() + interval.toMillis();
-    if (interval.isPositive() && System.currentTimeMillis() >= dueMs && canBackUp()) {
+    long nowMs = System.currentTimeMillis();
+    // The last backup may be dated by a clock that was ahead.
+    boolean due =
+        backups.isEmpty()
+            ? nowMs >= firstMs
+            : Math.abs(nowMs - backups.getFirst().info().timeMs()) >= interval.toMillis();
+    if (interval.isPositive() && due && canBackUp()) {
       Duration pin =
           Collections.max(List.of(RecoveryRequest.PinBackup.DEFAULT, interval.multipliedBy(3)));
       LOG.info(

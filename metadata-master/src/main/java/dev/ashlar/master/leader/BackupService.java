@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,6 +51,7 @@ public final class BackupService {
   private final Metadata metadata;
   private final World world;
   private final BooleanSupplier readOnly;
+  private final LongSupplier trustedMs;
   private final long startMs;
   private volatile Duration interval = Duration.ZERO;
   private volatile boolean spaceWanted;
@@ -60,8 +62,9 @@ public final class BackupService {
 
   private volatile long releasedAtMs;
 
-  BackupService(Metadata metadata, BooleanSupplier readOnly) {
+  BackupService(Metadata metadata, BooleanSupplier readOnly, LongSupplier trustedMs) {
     this.metadata = metadata;
+    this.trustedMs = trustedMs;
     this.readOnly = readOnly;
     world = metadata.world();
     startMs = world.wallMs();
@@ -158,7 +161,7 @@ public final class BackupService {
   void run(BooleanSupplier shortOfSpace) {
     List<Pin> pins = pins();
     for (Pin pin : pins) {
-      if (pin.expiresNs() <= world.wallNs()) {
+      if (pin.expiresNs() / 1_000_000 < trustedMs.getAsLong()) {
         var _ = metadata.propose(new BackupLogCommand.EndPin(pin.backup()));
       }
     }
@@ -205,7 +208,7 @@ public final class BackupService {
     long lastMs =
         protection.backups().isEmpty() ? startMs : protection.backups().getFirst().info().timeMs();
     if (interval.isPositive()
-        && (world.wallMs() - lastMs) / OLD_INTERVALS > interval.toMillis()
+        && Math.abs(world.wallMs() - lastMs) / OLD_INTERVALS > interval.toMillis()
         && metadata.level() >= FeatureLevel.STEPWISE) {
       reasons.add(
           HealthReason.warn(

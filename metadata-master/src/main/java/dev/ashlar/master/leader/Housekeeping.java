@@ -40,6 +40,7 @@ final class Housekeeping {
   private final RandomGenerator random;
   private long groupsNs;
   private long keyNs;
+  private long rotatedNs;
   private long usable;
   private long usableNs;
 
@@ -59,6 +60,7 @@ final class Housekeeping {
     this.wallMs = wallMs;
     groupsNs = clock.getAsLong() - GROUP_CHECK_INTERVAL_NS;
     usableNs = groupsNs;
+    rotatedNs = clock.getAsLong();
   }
 
   /**
@@ -155,8 +157,13 @@ final class Housekeeping {
 
   private void rotate(Topology topology) {
     int newest = topology.keys().isEmpty() ? 0 : topology.keys().getLast().id();
-    if (keyId() - newest >= config.timing().keyAge().toMinutes() && keyId() > newest) {
-      var _ = metadata.propose(new LogCommand.AddTokenKey(keyId(), secret()));
+    Duration keyAge = config.timing().keyAge();
+    // An id from a clock that was ahead tells no age.
+    if (keyId() > newest
+        ? keyId() - newest >= keyAge.toMinutes()
+        : keyId() < newest && clock.getAsLong() - rotatedNs >= keyAge.toNanos()) {
+      rotatedNs = clock.getAsLong();
+      var _ = metadata.propose(new LogCommand.AddTokenKey(Math.max(keyId(), newest + 1), secret()));
     }
   }
 

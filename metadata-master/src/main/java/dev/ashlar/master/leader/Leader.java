@@ -90,6 +90,8 @@ public final class Leader {
   private final Metadata metadata;
   private final LongSupplier clock;
   private final LongSupplier wallMs;
+  private final ClusterClock clusterClock;
+  private final Runnable askMasterClocks;
   private final LivenessTracker liveness;
   private final StoppedServers stopped;
   private final HealthMonitor health;
@@ -146,6 +148,16 @@ public final class Leader {
     clock = world::nanoTime;
     wallMs = world::wallMs;
     metadata.barrier();
+    clusterClock =
+        new ClusterClock(clock, wallMs, metadata.reload().cluster().timeNs() / 1_000_000);
+    MasterClocks masterClocks = new MasterClocks(toServers, clusterClock, clock);
+    askMasterClocks =
+        () ->
+            masterClocks.run(
+                masters.stream()
+                    .filter(address -> !address.equals(config.clientAddress()))
+                    .toList(),
+                new MasterRequest.Introduce(identity.name(), identity.incarnation()));
     housekeeping = new Housekeeping(metadata, config, clock, wallMs, world.secure());
     housekeeping.begin(identity);
     Timing timing = config.timing();
@@ -163,10 +175,11 @@ public final class Leader {
         new HealthMonitor(
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
     dispatcher = new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
+    health.register(_ -> clusterClock.healthReasons(config.name()));
     leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
     rollback = new RollbackGuard(metadata, liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
-    backups = new BackupService(metadata, rollback::held);
+    backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
     health.register(_ -> backups.healthReasons());
     locks =
         new LockService(
@@ -211,7 +224,8 @@ public final class Leader {
             clock,
             wakeUp);
     selector = new GroupSelector(config.placement().strategy());
-    lifecycle = new LifecycleService(metadata, liveness, healing, admission);
+    lifecycle =
+        new LifecycleService(metadata, liveness, healing, admission, clusterClock::agreedMs);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
     health.register(
@@ -227,6 +241,10 @@ public final class Leader {
 
   LivenessTracker liveness() {
     return liveness;
+  }
+
+  public ClusterClock clock() {
+    return clusterClock;
   }
 
   public LifecycleService lifecycle() {
@@ -302,6 +320,8 @@ public final class Leader {
     masters = masters();
     tokenIssuer.update(topology, clock.getAsLong());
     compensateForPause();
+    duty("check the clock", clusterClock::run);
+    duty("ask for the masters' clocks", askMasterClocks);
     duty("log cluster events", () -> health.run(topology));
     duty("sample traffic", () -> health.sampleTraffic(() -> healing.status(0).bytesPerSecond()));
     duty("expire tasks", dispatcher::expire);
@@ -316,7 +336,9 @@ public final class Leader {
       return; // the remaining duties move or delete data
     }
     duty("continue large commands", metadata.continuations()::run);
-    duty("look after leases", () -> leases.run(() -> isShortOfSpace(topology)));
+    duty(
+        "look after leases",
+        () -> leases.run(() -> isShortOfSpace(topology), clusterClock.trustedMs()));
     duty("end backup pins", () -> backups.run(() -> isShortOfSpace(topology)));
     duty("end snapshot locks", locks::run);
     duty("fold and delete journals", () -> journals.run(topology));
@@ -369,6 +391,7 @@ public final class Leader {
     LivenessTracker.HeartbeatResult heard =
         liveness.recordHeartbeat(admission.withAbsentDisks(h, topology));
     stopped.recordHeartbeat(h.server());
+    clusterClock.record("chunk server " + h.server(), h.host(), h.clockMs());
     if (heard.restarted()) {
       dispatcher.restarted(h.server());
     }

@@ -27,6 +27,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +42,7 @@ public final class LifecycleService {
   private final LivenessTracker liveness;
   private final HealingService healing;
   private final DiskAdmission admission;
+  private final LongSupplier wallMs;
 
   /** Disks whose drain was unfinished in the previous round. Duty thread only. */
   private final Set<Long> draining = new HashSet<>();
@@ -49,7 +51,9 @@ public final class LifecycleService {
       Metadata metadata,
       LivenessTracker liveness,
       HealingService healing,
-      DiskAdmission admission) {
+      DiskAdmission admission,
+      LongSupplier wallMs) {
+    this.wallMs = wallMs;
     this.metadata = metadata;
     this.liveness = liveness;
     this.healing = healing;
@@ -94,8 +98,7 @@ public final class LifecycleService {
     return switch (request.action()) {
       case "server-drain" -> actions.drainServer(target);
       case "server-maintenance" ->
-          actions.maintainServer(
-              target, millis(request.arguments().get(1)), metadata.world().wallMs());
+          actions.maintainServer(target, millis(request.arguments().get(1)), wallMs.getAsLong());
       case "server-resume" -> actions.resumeServer(target);
       case "server-remove" -> actions.removeServer(target);
       case "disk-drain" -> actions.drainDisk(target);
@@ -126,14 +129,14 @@ public final class LifecycleService {
 
   public Inventory inventory(ClusterStatus status) {
     return new InventoryBuilder(metadata.topology(), healing.movement())
-        .build(status, admission.held(), metadata.world().wallMs());
+        .build(status, admission.held(), wallMs.getAsLong());
   }
 
   void run(Topology topology) {
     Lifecycle lifecycle = topology.lifecycle();
     for (String server : topology.servers().keySet()) {
       long untilMs = lifecycle.maintenanceUntilMs(server);
-      if (untilMs != 0 && untilMs <= metadata.world().wallMs()) {
+      if (untilMs != 0 && untilMs <= wallMs.getAsLong()) {
         var _ =
             metadata
                 .propose(new LogCommand.EndMaintenance(server, untilMs))

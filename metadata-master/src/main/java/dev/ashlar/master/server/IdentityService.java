@@ -48,6 +48,7 @@ final class IdentityService {
         row != null ? row.incarnation() : known,
         me.founders().stream().map(f -> new KnownMaster(f.name(), f.incarnation())).toList(),
         restoredFrom,
-        FeatureLevel.LATEST);
+        FeatureLevel.LATEST,
+        node == null ? 0 : node.metadata().world().wallMs());
   }
 }

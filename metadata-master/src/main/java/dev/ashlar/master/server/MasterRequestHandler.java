@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectRequest;
@@ -158,6 +159,8 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MonitorRequest.ReportJob job -> pooled(r, () -> leader.health().reportJob(job));
+      case MonitorRequest.GetTrustedTime _ ->
+          pooled(r, () -> new MonitorReply.TrustedTime(leader.clock().trustedMs()));
       case MasterRequest.ReportBad b ->
           pooled(
               r,

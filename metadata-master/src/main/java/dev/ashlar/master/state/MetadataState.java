@@ -62,7 +62,7 @@ public final class MetadataState {
    * Applies one command.
    *
    * @param timeNs the time of the log entry; raised to that of the previous command if it is
-   *     earlier
+   *     slightly earlier
    * @return a MasterReply or Failure. Its chunk locations have disks but no addresses or valid
    *     tokens; see {@code ChunkLocator#completeReply}
    * @throws RuntimeException only for a bug or a broken store; the transaction must then not be

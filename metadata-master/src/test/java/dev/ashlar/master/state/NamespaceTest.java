@@ -124,7 +124,7 @@ final class NamespaceTest {
     assertEquals(5_000_000_000L, root.changedNs());
     w.nowNs = 4_000_000_000L;
     w.touch(a, "f");
-    assertEquals(5_000_000_000L, w.query(q -> q.attr(a)).modifiedNs(), "time never goes back");
+    assertEquals(5_000_000_000L, w.query(q -> q.attr(a)).modifiedNs(), "a small skew is ignored");
     w.nowNs = 6_000_000_000L;
     done(w.ask(new Command.Unlink(a, "f")));
     assertEquals(6_000_000_000L, w.query(q -> q.attr(a)).modifiedNs());

@@ -69,6 +69,7 @@ public final class RoleTable {
         MasterRequest.ListXattrs.class,
         MasterRequest.StatFs.class,
         MasterRequest.GetHealth.class,
+        MonitorRequest.GetTrustedTime.class,
         SecurityRequest.CheckAccess.class,
         ExtentRequest.OpenExtents.class,
         ExtentRequest.GetExtents.class,

@@ -156,8 +156,30 @@ public sealed interface MasterReply extends Message {
       long callerKnownAs,
       List<KnownMaster> founders,
       String restoredFrom,
-      int featureLevel)
+      int featureLevel,
+      long clockMs)
       implements MasterReply {
+    public Introduced(
+        String name,
+        long incarnation,
+        boolean formed,
+        String raftGroup,
+        long callerKnownAs,
+        List<KnownMaster> founders,
+        String restoredFrom,
+        int featureLevel) {
+      this(
+          name,
+          incarnation,
+          formed,
+          raftGroup,
+          callerKnownAs,
+          founders,
+          restoredFrom,
+          featureLevel,
+          0);
+    }
+
     public Introduced(
         String name,
         long incarnation,

@@ -236,6 +236,7 @@ public sealed interface MasterRequest extends Message {
    * @param host the machine that it runs on, empty if not reported
    * @param blank paths that it will format unless the reply holds them back
    * @param probed results of earlier {@link MasterReply.Orders#probes}
+   * @param clockMs the server's wall clock, in ms since 1970; 0 if not reported
    */
   @Tag(150)
   record Heartbeat(
@@ -253,8 +254,44 @@ public sealed interface MasterRequest extends Message {
       int featureLevel,
       String host,
       List<BlankDisk> blank,
-      List<Probe.Result> probed)
+      List<Probe.Result> probed,
+      long clockMs)
       implements MasterRequest {
+    public Heartbeat(
+        String server,
+        String address,
+        String domain,
+        long boot,
+        List<DiskReport> disks,
+        List<TaskResult> results,
+        List<BadBlock> bad,
+        int freeSlots,
+        long beat,
+        long[] tasks,
+        long startedMs,
+        int featureLevel,
+        String host,
+        List<BlankDisk> blank,
+        List<Probe.Result> probed) {
+      this(
+          server,
+          address,
+          domain,
+          boot,
+          disks,
+          results,
+          bad,
+          freeSlots,
+          beat,
+          tasks,
+          startedMs,
+          featureLevel,
+          host,
+          blank,
+          probed,
+          0);
+    }
+
     /** As a server of feature level 1 sends it. */
     public Heartbeat(
         String server,
@@ -289,7 +326,8 @@ public sealed interface MasterRequest extends Message {
           featureLevel,
           host,
           blank,
-          probed);
+          probed,
+          clockMs);
     }
   }
 

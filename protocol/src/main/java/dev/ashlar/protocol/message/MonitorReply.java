@@ -14,4 +14,8 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
   record ServerActivity(String server, String machine, long readRate, long writeRate) {}
 
   record Sample(long ageMs, long readRate, long writeRate, long rebuildRate) {}
+
+  /** A time by which data may expire, in ms since 1970. It can be late, but is not ahead. */
+  @Tag(4192)
+  record TrustedTime(long ms) implements MonitorReply {}
 }

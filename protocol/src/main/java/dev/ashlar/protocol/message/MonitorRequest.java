@@ -33,4 +33,8 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   record ReportJob(String job, List<String> failures) implements MonitorRequest {
     public static final int MAX_FAILURES = 100;
   }
+
+  /** Answered by {@link MonitorReply.TrustedTime}. */
+  @Tag(4191)
+  record GetTrustedTime() implements MonitorRequest {}
 }

@@ -80,11 +80,18 @@ public final class BackupDownload implements AutoCloseable {
           "No disk is available: start the chunk servers, and give their addresses with --servers");
     }
     Map<RecoveryReply.BackupInfo, BackupManifest.Backup> found = new HashMap<>();
+    Map<RecoveryReply.BackupInfo, Long> timesMs = new HashMap<>();
     for (long disk : List.copyOf(disks.keySet())) {
       try (RpcReply reply = call(disk, new ManifestRequest.ReadManifest(disk))) {
         if (reply.message() instanceof ChunkReply.Manifest(BackupManifest manifest)
             && manifest != null) {
-          manifest.backups().forEach(backup -> found.put(backup.info(), backup));
+          long newerMs = Long.MAX_VALUE;
+          for (BackupManifest.Backup backup : manifest.backups()) {
+            found.put(backup.info(), backup);
+            // A manifest has the true order, even if a clock was ahead.
+            newerMs = Math.min(newerMs - 1, backup.info().timeMs());
+            timesMs.merge(backup.info(), newerMs, Math::min);
+          }
         }
       } catch (AshlarException e) {
         skip(disk, e);
@@ -97,7 +104,8 @@ public final class BackupDownload implements AutoCloseable {
     }
     return found.values().stream()
         .sorted(
-            Comparator.comparingLong((BackupManifest.Backup backup) -> backup.info().timeMs())
+            Comparator.comparingLong(
+                    (BackupManifest.Backup backup) -> timesMs.getOrDefault(backup.info(), 0L))
                 .thenComparingLong(backup -> backup.info().index())
                 .reversed())
         .toList();

@@ -57,7 +57,7 @@ public final class DigestAudit {
     DigestRow row = DigestRow.read(t, group);
     return row == null
         || row.partial() != null
-        || t.cluster().timeNs() - row.computedNs() >= PERIOD_NS;
+        || Math.abs(t.cluster().timeNs() - row.computedNs()) >= PERIOD_NS;
   }
 
   private void compute(long group) {

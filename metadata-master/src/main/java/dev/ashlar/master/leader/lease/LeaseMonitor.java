@@ -48,7 +48,7 @@ public final class LeaseMonitor {
 
   private final Metadata metadata;
   private final LongSupplier clock;
-  private final LongSupplier wallNs;
+
   private final long termNs;
   private final long sessionNs;
   private final long beganNs;
@@ -68,7 +68,7 @@ public final class LeaseMonitor {
   public LeaseMonitor(Metadata metadata, Timing timing, LongSupplier clock, LongSupplier wallNs) {
     this.metadata = metadata;
     this.clock = clock;
-    this.wallNs = wallNs;
+
     termNs = timing.leaseTimeout().toNanos();
     sessionNs = timing.sessionTimeout().toNanos();
     logClock = new LogClock(termNs, clock, wallNs);
@@ -144,8 +144,9 @@ public final class LeaseMonitor {
 
   /**
    * @param spaceIsShort if so, lapsed leases keep no deleted files
+   * @param trustedMs the time by which sessions expire
    */
-  public void run(BooleanSupplier spaceIsShort) {
+  public void run(BooleanSupplier spaceIsShort, long trustedMs) {
     long now = clock.getAsLong();
     if (now - leasesReadNs >= termNs / 4) {
       leasesReadNs = now;
@@ -159,7 +160,7 @@ public final class LeaseMonitor {
     }
     if (now - sessionsCheckedNs >= SESSION_CHECK_NS) {
       sessionsCheckedNs = now;
-      expireSessions(now);
+      expireSessions(now, TimeUnit.MILLISECONDS.toNanos(trustedMs));
     }
   }
 
@@ -238,12 +239,12 @@ public final class LeaseMonitor {
     }
   }
 
-  private void expireSessions(long now) {
+  private void expireSessions(long now, long trustedNs) {
     if (now - beganNs < Math.min(sessionNs, 10 * termNs)) {
       return; // read-only clients may not have contacted this leader yet
     }
     List<Long> idle = new ArrayList<>();
-    long before = wallNs.getAsLong() - sessionNs;
+    long before = trustedNs - sessionNs;
     List<Session> page =
         metadata.read(txn -> new SessionQueries(txn).sessions(sessionCursor, SESSIONS_PER_CHECK));
     sessionCursor = page.size() < SESSIONS_PER_CHECK ? 0 : page.getLast().client();

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.lease;
 
+import dev.ashlar.master.state.table.Changes;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +40,10 @@ final class LogClock {
   /** A log time before every change of the last {@code agoNs}. */
   long before(long agoNs) {
     long now = clock.getAsLong();
+    if (!samples.isEmpty()
+        && samples.lastEntry().getValue() - wallNs.getAsLong() > Changes.MAX_SKEW_NS) {
+      samples.clear(); // the log's time has gone back too
+    }
     if (samples.isEmpty() || now - samples.lastKey() >= SAMPLE_INTERVAL_NS) {
       samples.put(now, wallNs.getAsLong());
     }

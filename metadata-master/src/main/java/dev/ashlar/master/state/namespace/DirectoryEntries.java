@@ -178,6 +178,25 @@ public final class DirectoryEntries {
 
   private void touch(long directory, int entries, int links) {
     InodeRow row = Inodes.existing(c, directory);
-    c.putAttr(row, Attrs.entries(row.attr(), entries, links, c.nowNs()));
+    Attr a = row.attr();
+    // A ctime from a clock that was ahead stays only on files, whose states clients order by it.
+    if (c.level() >= FeatureLevel.CLOCK_RECOVERY
+        && a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
+      a =
+          new Attr(
+              a.inode(),
+              a.type(),
+              a.mode(),
+              a.uid(),
+              a.gid(),
+              a.links(),
+              a.size(),
+              a.version(),
+              a.accessedNs(),
+              a.modifiedNs(),
+              0,
+              a.policy());
+    }
+    c.putAttr(row, Attrs.entries(a, entries, links, c.nowNs()));
   }
 }

@@ -47,6 +47,9 @@ public final class Changes extends Tables {
   /** How far a ctime from a client's clock may be ahead of the log's time. */
   public static final long MAX_CLOCK_LEAD_NS = 5_000_000_000L;
 
+  /** A leader whose clock is further behind the log's time sets that back. */
+  public static final long MAX_SKEW_NS = 30_000_000_000L;
+
   private static final int MAX_HELD_CHUNKS = 1_024;
 
   private final WriteTxn txn;
@@ -88,7 +91,9 @@ public final class Changes extends Tables {
     before = header();
     level = before.level();
     reads().limitTo(budget, level);
-    nowNs = Math.max(before.row().timeNs(), timeNs);
+    boolean corrected =
+        level >= FeatureLevel.CLOCK_RECOVERY && before.row().timeNs() - timeNs > MAX_SKEW_NS;
+    nowNs = corrected ? timeNs : Math.max(before.row().timeNs(), timeNs);
     cluster = ClusterRows.time(before.row(), nowNs);
   }
 
@@ -112,7 +117,7 @@ public final class Changes extends Tables {
     return oldRows.apply(this);
   }
 
-  /** The command's time: never before that of an earlier command. */
+  /** The command's time. It goes back only by more than {@link #MAX_SKEW_NS}. */
   public long nowNs() {
     return nowNs;
   }

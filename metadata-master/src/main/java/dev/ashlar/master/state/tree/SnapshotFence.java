@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +45,7 @@ public final class SnapshotFence {
     boolean covered = false;
     for (Found<Row> fence :
         c.page(Row.class, Table.SNAPSHOT_FENCES.key(), Table.SNAPSHOT_FENCES.key(), c.budget())) {
-      if (fence.row().untilNs < c.nowNs()) {
+      if (fence.row().untilNs < c.nowNs() || isFromTheFuture(c, fence.row())) {
         c.delete(fence.key());
       } else {
         covered =
@@ -55,6 +56,11 @@ public final class SnapshotFence {
       }
     }
     return covered;
+  }
+
+  private static boolean isFromTheFuture(Changes c, Row fence) {
+    return c.level() >= FeatureLevel.CLOCK_RECOVERY
+        && fence.untilNs - c.cluster().timeNs() > Changes.MAX_SKEW_NS;
   }
 
   private static boolean mayContain(Subtree tree, long inode) {

@@ -66,7 +66,7 @@ final class LeaseMonitorTest {
   private void pass(long seconds) {
     for (long i = 0; i < seconds; i++) {
       now += SECOND;
-      leases.run(() -> false);
+      leases.run(() -> false, wall / 1_000_000);
     }
   }
 
@@ -96,7 +96,7 @@ final class LeaseMonitorTest {
   @Test
   void aLeaderThatStoodStillBlamesNobody() throws Exception {
     long epoch = lease("f");
-    leases.run(() -> false);
+    leases.run(() -> false, wall / 1_000_000);
     leases.renew(7, new long[] {epoch}, new long[] {5}, new long[] {0});
     now += 100 * SECOND;
     leases.paused(100 * SECOND);
@@ -109,7 +109,7 @@ final class LeaseMonitorTest {
   @Test
   void aClientThatIsHeardWhileTheLogStandsStillLosesNothing() throws Exception {
     long epoch = lease("f");
-    leases.run(() -> false);
+    leases.run(() -> false, wall / 1_000_000);
     for (int i = 0; i < 3; i++) {
       leases.renewKnown(7, new long[] {epoch, 12345}, new long[] {5}, new long[] {0});
       pass(14);
@@ -174,7 +174,7 @@ final class LeaseMonitorTest {
   @Test
   void aPauseProlongsNothingThatWasRenewedSince() throws Exception {
     long epoch = lease("f");
-    leases.run(() -> false);
+    leases.run(() -> false, wall / 1_000_000);
     now += 3600 * SECOND;
     leases.renew(7, new long[] {epoch}, new long[] {5}, new long[] {0});
     leases.paused(3600 * SECOND);

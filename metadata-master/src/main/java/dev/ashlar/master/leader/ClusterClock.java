@@ -1,0 +1,136 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.protocol.message.HealthReason;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Checks the leader's wall clock against its monotonic clock and against the clocks of the other
+ * servers, during one term. Thread-safe.
+ *
+ * <p>Each clock is kept as its <em>origin</em>: the wall time at which the leader's monotonic clock
+ * was zero. An origin changes only when its clock is set.
+ */
+@NullMarked
+public final class ClusterClock {
+  private static final long MAX_SKEW_MS = Changes.MAX_SKEW_NS / 1_000_000;
+
+  /** A jump ahead is believed once it has lasted so long. */
+  private static final long DOUBT_MS = Duration.ofDays(1).toMillis();
+
+  /** A longer gap between the log's time and the start of a term counts as a jump. */
+  private static final long MAX_GAP_MS = Duration.ofHours(1).toMillis();
+
+  /** A server that is silent for so long is no witness. */
+  private static final long SILENCE_MS = Duration.ofMinutes(1).toMillis();
+
+  /**
+   * @param host empty for a master
+   */
+  private record Witness(String host, long originMs, long heardMs) {}
+
+  private final LongSupplier nanoTime;
+  private final LongSupplier wallMs;
+  private final Map<String, Witness> witnesses = new TreeMap<>();
+  private long believedOriginMs;
+  private long believedAtMs;
+
+  /**
+   * @param logTimeMs the time of the last command before this term; 0 in a new cluster
+   */
+  ClusterClock(LongSupplier nanoTime, LongSupplier wallMs, long logTimeMs) {
+    this.nanoTime = nanoTime;
+    this.wallMs = wallMs;
+    long nowMs = wallMs.getAsLong();
+    believedAtMs = monotonicMs();
+    believedOriginMs =
+        (logTimeMs != 0 && nowMs - logTimeMs > MAX_GAP_MS ? logTimeMs : nowMs) - believedAtMs;
+  }
+
+  private long monotonicMs() {
+    return Math.floorDiv(nanoTime.getAsLong(), 1_000_000);
+  }
+
+  /**
+   * @param clockMs 0 from a server that is too old to tell
+   */
+  synchronized void record(String server, String host, long clockMs) {
+    if (clockMs != 0) {
+      witnesses.put(server, new Witness(host, clockMs - monotonicMs(), monotonicMs()));
+    }
+  }
+
+  /** Must be called regularly, because a jump is dated by the last call before it. */
+  synchronized void run() {
+    long now = monotonicMs();
+    long origin = wallMs.getAsLong() - now;
+    witnesses.values().removeIf(witness -> now - witness.heardMs > SILENCE_MS);
+    if (origin - believedOriginMs <= MAX_SKEW_MS || now - believedAtMs > DOUBT_MS) {
+      believedOriginMs = origin;
+      believedAtMs = now;
+    }
+  }
+
+  /**
+   * The median of the hosts' clocks, the earlier of two; or the leader's, if that is close to it.
+   */
+  synchronized long agreedMs() {
+    List<Long> origins =
+        witnesses.values().stream()
+            .filter(witness -> !witness.host.isEmpty())
+            .collect(Collectors.toMap(Witness::host, Witness::originMs, Math::min))
+            .values()
+            .stream()
+            .sorted()
+            .toList();
+    long own = wallMs.getAsLong();
+    long median = origins.isEmpty() ? own : origins.get((origins.size() - 1) / 2) + monotonicMs();
+    return Math.abs(median - own) <= MAX_SKEW_MS ? own : median;
+  }
+
+  /**
+   * A time by which data may expire. It can be late by a day, but one wrong clock cannot advance
+   * it.
+   */
+  public synchronized long trustedMs() {
+    run();
+    return Math.min(agreedMs(), believedOriginMs + monotonicMs());
+  }
+
+  /** How far the clocks of the other servers are ahead of the leader's, in ms. */
+  public synchronized LongSummaryStatistics offsets() {
+    return witnesses.values().stream().mapToLong(this::offsetMs).summaryStatistics();
+  }
+
+  private long offsetMs(Witness witness) {
+    return witness.originMs + monotonicMs() - wallMs.getAsLong();
+  }
+
+  synchronized List<HealthReason> healthReasons(String leader) {
+    return witnesses.entrySet().stream()
+        .filter(each -> Math.abs(offsetMs(each.getValue())) > MAX_SKEW_MS)
+        .map(each ->
+            HealthReason.warn(
+                "CLOCK_SKEW",
+                "The clock of %s shows %s, but that of the leader %s shows %s"
+                    .formatted(
+                        each.getKey(),
+                        shown(each.getValue().originMs + monotonicMs()),
+                        leader,
+                        shown(wallMs.getAsLong())),
+                "Synchronize the clocks of all hosts, for example with chrony or systemd-timesyncd"))
+        .toList();
+  }
+
+  private static Instant shown(long ms) {
+    return Instant.ofEpochSecond(ms / 1000);
+  }
+}
