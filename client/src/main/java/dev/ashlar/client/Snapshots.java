@@ -9,6 +9,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.MasterReply;
@@ -268,14 +269,50 @@ public final class Snapshots {
     masters().submit(schedule, MasterReply.Done.class);
   }
 
+  /** Replaces all settings of a schedule. A retention or a lock needs feature level 5. */
+  public void configure(TreeCommand.ConfigureSchedule s) throws AshlarException {
+    int level = services.level().current();
+    if (level < FeatureLevel.SCHEDULE_RETENTION
+        && s.retain().equals(Retention.NONE.toString())
+        && s.lockMs() == 0) {
+      schedule(new TreeCommand.SetSchedule(s.directory(), s.volume(), s.everyMs(), s.keep()));
+    } else {
+      FeatureLevel.require(
+          level, FeatureLevel.SCHEDULE_RETENTION, "A schedule with a retention or a lock");
+      masters().submit(s, MasterReply.Done.class);
+    }
+  }
+
   /** The schedules of directories and volumes; none below feature level 4. */
   public List<TreeReply.Schedule> schedules() throws AshlarException {
+    return listSchedules().schedules();
+  }
+
+  /** Like {@link #schedules}, with their retentions and locks. */
+  public List<TreeReply.ScheduleDetails> scheduleDetails() throws AshlarException {
+    TreeReply.Schedules all = listSchedules();
+    List<TreeReply.ScheduleDetails> details = new ArrayList<>();
+    for (TreeReply.Schedule s : all.schedules()) {
+      details.add(
+          new TreeReply.ScheduleDetails(
+              s.path(),
+              all.settings().isEmpty()
+                  ? new TreeCommand.ConfigureSchedule(
+                      s.directory(),
+                      s.volume(),
+                      s.everyMs(),
+                      s.keep(),
+                      Retention.NONE.toString(),
+                      0)
+                  : all.settings().get(details.size())));
+    }
+    return details;
+  }
+
+  private TreeReply.Schedules listSchedules() throws AshlarException {
     return services.level().recentlyAtLeast(FeatureLevel.STEPWISE)
-        ? services
-            .masters()
-            .query(new TreeRequest.ListSchedules(), TreeReply.Schedules.class)
-            .schedules()
-        : List.of();
+        ? services.masters().query(new TreeRequest.ListSchedules(), TreeReply.Schedules.class)
+        : new TreeReply.Schedules(List.of());
   }
 
   /** Visits the differences between two states of a directory; see {@link TreeRequest.Compare}. */

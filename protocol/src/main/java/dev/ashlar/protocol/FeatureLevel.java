@@ -41,6 +41,9 @@ public final class FeatureLevel {
   /** The log's time goes back after a leader's clock was ahead. */
   public static final int CLOCK_RECOVERY = 5;
 
+  /** Schedules have a retention and a lock, and belong to one volume rather than to its name. */
+  public static final int SCHEDULE_RETENTION = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

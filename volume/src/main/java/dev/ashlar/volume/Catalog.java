@@ -243,18 +243,17 @@ final class Catalog {
 
   /** Gives the snapshot schedule of a volume, if it has one, to another volume or to none. */
   void moveSchedule(VolumeName from, @Nullable VolumeName to) throws AshlarException {
-    for (TreeReply.Schedule schedule : fs.snapshots().schedules()) {
-      if (schedule.volume().equals(from.volume())) {
+    for (TreeReply.ScheduleDetails details : fs.snapshots().scheduleDetails()) {
+      TreeCommand.ConfigureSchedule s = details.settings();
+      if (s.volume().equals(from.volume())) {
         if (to != null) {
           fs.snapshots()
-              .schedule(
-                  new TreeCommand.SetSchedule(
-                      schedule.directory(), to.volume(), schedule.everyMs(), schedule.keep()));
+              .configure(
+                  new TreeCommand.ConfigureSchedule(
+                      s.directory(), to.volume(), s.everyMs(), s.keep(), s.retain(), s.lockMs()));
         }
         fs.snapshots()
-            .schedule(
-                new TreeCommand.SetSchedule(
-                    schedule.directory(), from.volume(), 0, schedule.keep()));
+            .schedule(new TreeCommand.SetSchedule(s.directory(), from.volume(), 0, s.keep()));
       }
     }
   }

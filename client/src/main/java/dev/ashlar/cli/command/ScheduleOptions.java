@@ -22,7 +22,16 @@ public record ScheduleOptions(long everyMs, int keep) {
     return List.of(
         CommandOptions.value("every", "TIME", "take a snapshot at this interval"),
         CommandOptions.value(
-            "keep", "N", "keep this many scheduled snapshots (default " + DEFAULT_KEEP + ")"),
+            "keep",
+            "N",
+            "keep the newest N scheduled snapshots (at first "
+                + DEFAULT_KEEP
+                + ", or 1 with --retain)"),
+        CommandOptions.value(
+            "retain",
+            "PERIODS",
+            "also keep one for each of the last hours, days, weeks, months or years, such as 24h,30d,12m; or none"),
+        LockOptions.lockOption(),
         CommandOptions.flag("off", "end the schedule; its snapshots stay"));
   }
 
@@ -36,6 +45,11 @@ public record ScheduleOptions(long everyMs, int keep) {
     }
   }
 
+  /**
+   * @deprecated gives a default to an option that is left out, which can lower a schedule's
+   *     retention
+   */
+  @Deprecated
   public static ScheduleOptions of(Invocation in) throws UsageException {
     if (in.has("off") ? in.has("every") || in.has("keep") : !in.has("every")) {
       throw new UsageException("Give either --every TIME [--keep N], or --off");

@@ -6,12 +6,14 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.SnapshotOperand;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
@@ -41,7 +43,12 @@ public final class SnapshotCommand extends ActionCommand {
   private record Changed(String change, String path, @Nullable String from, String type) {}
 
   private record Scheduled(
-      @Nullable String directory, @Nullable String volume, long everySeconds, int keep) {}
+      @Nullable String directory,
+      @Nullable String volume,
+      long everySeconds,
+      int keep,
+      @Nullable String retain,
+      long lockSeconds) {}
 
   @Override
   public String name() {
@@ -64,7 +71,15 @@ public final class SnapshotCommand extends ActionCommand {
         new Action("list [DIR]", SnapshotCommand::list, "json"),
         new Action("diff DIR@OLD [NEW]", SnapshotCommand::diff, "json"),
         new Action("restore DIR@NAME [PATH]", SnapshotCommand::restore),
-        new Action("schedule [DIR]", SnapshotCommand::schedule, "every", "keep", "off", "json"));
+        new Action(
+            "schedule [DIR]",
+            SnapshotCommand::schedule,
+            "every",
+            "keep",
+            "retain",
+            "lock",
+            "off",
+            "json"));
   }
 
   @Override
@@ -78,7 +93,7 @@ public final class SnapshotCommand extends ActionCommand {
     list [DIR]               list the snapshots of DIR, or all, with their space, locks and holds
     diff DIR@OLD [NEW]       list what was added, removed, changed and renamed until NEW, or until now
     restore DIR@NAME [PATH]  return DIR, or PATH within it, to the snapshot, after taking a safety snapshot
-    schedule DIR             with --every and --keep, let the cluster take and remove snapshots; --off ends that
+    schedule DIR             let the cluster take and remove snapshots; options that are left out keep their values
     schedule                 list the schedules of directories and volumes
     """;
   }
@@ -86,10 +101,8 @@ public final class SnapshotCommand extends ActionCommand {
   @Override
   public Options options() {
     Options options =
-        Connection.options()
-            .addOption(JsonOutput.option())
-            .addOption(LockOptions.lockOption())
-            .addOption(LockOptions.forOption());
+        Connection.options().addOption(JsonOutput.option()).addOption(LockOptions.forOption());
+
     ScheduleOptions.options().forEach(options::addOption);
     return options;
   }
@@ -99,7 +112,7 @@ public final class SnapshotCommand extends ActionCommand {
     return List.of(
         "bin/ashlar snapshot create /projects@monday --lock 30d",
         "bin/ashlar snapshot restore /projects@monday src/main.c",
-        "bin/ashlar snapshot schedule /projects --every 1h --keep 24");
+        "bin/ashlar snapshot schedule /projects --retain 24h,30d,12m --lock 7d");
   }
 
   @FunctionalInterface
@@ -278,22 +291,30 @@ public final class SnapshotCommand extends ActionCommand {
 
   private static void schedule(Invocation in, List<String> operands)
       throws UsageException, IOException {
-    if (operands.isEmpty() && !(in.has("every") || in.has("keep") || in.has("off"))) {
+    if (operands.isEmpty() && !ScheduleChange.isGiven(in)) {
       listSchedules(in);
       return;
     }
     String path = CommandOptions.remote(in.operands(2, 2, "'schedule DIR'").getLast());
-    ScheduleOptions schedule = ScheduleOptions.of(in);
+    ScheduleChange change = ScheduleChange.of(in);
     try (Connection connection = Connection.open(in)) {
-      connection
-          .fs()
-          .snapshots()
-          .schedule(
-              new TreeCommand.SetSchedule(
-                  SnapshotOperand.directory(connection.fs(), path),
+      Snapshots snapshots = connection.fs().snapshots();
+      long directory = SnapshotOperand.directory(connection.fs(), path);
+      if (change.ends()) {
+        snapshots.schedule(new TreeCommand.SetSchedule(directory, "", 0, 0));
+        return;
+      }
+      List<String> names =
+          snapshots.list(directory).stream().map(TreeReply.Snapshot::name).toList();
+      in.terminal()
+          .out()
+          .println(
+              change.apply(
+                  connection.fs(),
+                  directory,
                   "",
-                  schedule.everyMs(),
-                  schedule.keep()));
+                  names,
+                  snapshots.protections(directory).keySet()));
     }
   }
 
@@ -301,19 +322,29 @@ public final class SnapshotCommand extends ActionCommand {
     try (Connection connection = Connection.open(in)) {
       JsonOutput.printTable(
           in,
-          connection.fs().snapshots().schedules(),
-          s ->
-              new Scheduled(
-                  s.volume().isEmpty() ? s.path() : null,
-                  s.volume().isEmpty() ? null : s.volume(),
-                  s.everyMs() / 1000,
-                  s.keep()),
-          List.of("OF", "EVERY", "KEEP"),
-          s ->
-              List.of(
-                  s.volume().isEmpty() ? in.terminal().printable(s.path()) : "volume " + s.volume(),
-                  Durations.exact(Duration.ofMillis(s.everyMs())),
-                  Integer.toString(s.keep())));
+          connection.fs().snapshots().scheduleDetails(),
+          details -> {
+            TreeCommand.ConfigureSchedule s = details.settings();
+            return new Scheduled(
+                s.volume().isEmpty() ? details.path() : null,
+                s.volume().isEmpty() ? null : s.volume(),
+                s.everyMs() / 1000,
+                s.keep(),
+                Retention.parse(s.retain()).isEmpty() ? null : s.retain(),
+                s.lockMs() / 1000);
+          },
+          List.of("OF", "EVERY", "KEEP", "RETAIN", "LOCK"),
+          details -> {
+            TreeCommand.ConfigureSchedule s = details.settings();
+            return List.of(
+                s.volume().isEmpty()
+                    ? in.terminal().printable(details.path())
+                    : "volume " + s.volume(),
+                Durations.exact(Duration.ofMillis(s.everyMs())),
+                Integer.toString(s.keep()),
+                s.retain(),
+                s.lockMs() == 0 ? "none" : Durations.exact(Duration.ofMillis(s.lockMs())));
+          });
     }
   }
 }

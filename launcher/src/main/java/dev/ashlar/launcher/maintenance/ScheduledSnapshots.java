@@ -2,28 +2,23 @@ package dev.ashlar.launcher.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.protocol.message.TreeReply.Schedule;
-import dev.ashlar.protocol.message.TreeReply.Snapshot;
-import dev.ashlar.volume.VolumeName;
+import dev.ashlar.protocol.internal.ScheduledNames;
+import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
 import dev.ashlar.volume.Volumes;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes and removes the snapshots of all schedules. A name stands for a time slot, so a new leader
@@ -35,8 +30,9 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
   /** How soon a new schedule is noticed. */
   public static final Duration POLL = Duration.ofSeconds(1);
 
-  private static final String PREFIX = "auto-";
-  private static final Pattern SCHEDULED = Pattern.compile(PREFIX + "[0-9]{8}-[0-9]{6}");
+  /** The clock of the previous leader may have been ahead by this much. */
+  private static final long SKEW_MS = 30_000;
+
   private static final long RETRY_MS = 30_000;
 
   /** Bounds one turn. A schedule with more snapshots to remove stays due. */
@@ -46,9 +42,9 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
   private final AshlarFileSystem files;
   private final World world;
   private final Volumes volumes;
-  private final FairShares<Schedule> turns = new FairShares<>(ScheduledSnapshots::place);
-  private final Map<Schedule, Long> dueMs = new HashMap<>();
-  private final Map<Schedule, Exception> failures = new HashMap<>();
+  private final FairShares<ScheduleDetails> turns = new FairShares<>(ScheduledSnapshots::place);
+  private final Map<ScheduleDetails, Long> dueMs = new HashMap<>();
+  private final Map<ScheduleDetails, Exception> failures = new HashMap<>();
 
   /**
    * @param anyScheduled spares an idle cluster the requests
@@ -62,16 +58,16 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
 
   @Override
   public Duration run() throws AshlarException {
-    Set<Schedule> schedules =
+    Set<ScheduleDetails> schedules =
         new LinkedHashSet<>(
-            anyScheduled.getAsBoolean() ? files.snapshots().schedules() : List.of());
+            anyScheduled.getAsBoolean() ? files.snapshots().scheduleDetails() : List.of());
     dueMs.keySet().retainAll(schedules);
     failures.keySet().retainAll(schedules);
     schedules.forEach(schedule -> dueMs.putIfAbsent(schedule, 0L));
     turns.update(schedules);
     for (long endNs = world.nanoTime() + POLL.toNanos(); world.nanoTime() - endNs < 0; ) {
       long nowMs = world.wallMs();
-      Schedule next = turns.next(schedule -> dueMs.getOrDefault(schedule, 0L) <= nowMs);
+      ScheduleDetails next = turns.next(schedule -> isDue(schedule, nowMs));
       if (next == null) {
         break;
       }
@@ -81,106 +77,78 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
     return Duration.ofMillis(Math.clamp(nextMs - world.wallMs(), 1, POLL.toMillis()));
   }
 
+  /** A later time means that the clock was set back. */
+  private boolean isDue(ScheduleDetails schedule, long nowMs) {
+    long waitMs = dueMs.getOrDefault(schedule, 0L) - nowMs;
+    return waitMs <= 0 || waitMs > schedule.settings().everyMs();
+  }
+
   @Override
   public Map<String, Exception> failures() {
     Map<String, Exception> named = new HashMap<>();
-    failures.forEach(
-        (s, e) -> named.put(s.volume().isEmpty() ? s.path() : "volume " + s.volume(), e));
+    failures.forEach((s, e) ->
+        named.put(
+            s.settings().volume().isEmpty() ? s.path() : "volume " + s.settings().volume(), e));
     return named;
   }
 
   /** The masters shorten very deep paths. All of those count as one entry of the root. */
-  private static String place(Schedule schedule) {
-    return schedule.path().startsWith("/") ? schedule.path() + "/" + schedule.volume() : "/...";
+  private static String place(ScheduleDetails schedule) {
+    return schedule.path().startsWith("/")
+        ? schedule.path() + "/" + schedule.settings().volume()
+        : "/...";
   }
 
-  private void follow(Schedule schedule, long nowMs) {
-    long slotMs = nowMs - nowMs % schedule.everyMs();
-    long nextMs = slotMs + schedule.everyMs();
+  private void follow(ScheduleDetails schedule, long nowMs) {
+    ConfigureSchedule settings = schedule.settings();
+    long slotMs = nowMs - nowMs % settings.everyMs();
+    long nextMs = slotMs + settings.everyMs();
     try {
-      String name = SnapshotNames.timed(PREFIX, slotMs);
-      int surplus =
-          schedule.volume().isEmpty()
-              ? followDirectory(schedule, name)
-              : followVolume(schedule, name);
+      ScheduledHistory history =
+          settings.volume().isEmpty()
+              ? new ScheduledHistory.OfDirectory(
+                  files, world, settings.directory(), turns.share(schedule))
+              : new ScheduledHistory.OfVolume(
+                  files, volumes, settings.directory(), settings.volume());
+      boolean finished = follow(settings, history, slotMs, nowMs);
       failures.remove(schedule);
-      dueMs.put(schedule, surplus > MAX_REMOVALS ? nowMs : nextMs);
+      dueMs.put(schedule, finished ? nextMs : nowMs);
     } catch (AshlarException | RuntimeException e) {
       failures.put(schedule, e);
       dueMs.put(schedule, Math.min(nextMs, nowMs + RETRY_MS));
     }
   }
 
-  /** Returns the number of old snapshots that were due for removal. */
-  private int followDirectory(Schedule schedule, String name) throws AshlarException {
-    long directory = schedule.directory();
-    List<Snapshot> scheduled =
-        files.snapshots().list(directory).stream()
-            .filter(snapshot -> SCHEDULED.matcher(snapshot.name()).matches())
-            .collect(Collectors.toCollection(ArrayList::new));
-    if (scheduled.stream().noneMatch(snapshot -> snapshot.name().equals(name))) {
-      // Replacing the oldest in the same step also works at the limits on snapshots.
-      long replaced = scheduled.size() < schedule.keep() ? 0 : scheduled.removeFirst().id();
-      if (replaced == 0) {
-        requireShare(schedule, scheduled.size());
-      }
-      scheduled.add(
-          files
-              .snapshots()
-              .create(
-                  new TreeCommand.CreateSnapshot(
-                      directory, name, world.secure().nextLong(), false, replaced)));
+  /** Returns whether no expired snapshot is left. */
+  private boolean follow(
+      ConfigureSchedule schedule, ScheduledHistory history, long slotMs, long nowMs)
+      throws AshlarException {
+    List<String> names = new ArrayList<>(history.names());
+    Map<String, TreeReply.Protection> protections = history.protections();
+    Duration lock = Duration.ofMillis(schedule.lockMs());
+    long newestMs =
+        names.isEmpty() ? Long.MIN_VALUE : ScheduledNames.time(names.getLast()).toEpochMilli();
+    boolean taken = newestMs >= slotMs - slotMs % 1_000 && newestMs <= nowMs + SKEW_MS;
+    if (!taken) {
+      names.add(SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names));
     }
-    int surplus = scheduled.size() - schedule.keep();
-    for (Snapshot old : scheduled.subList(0, Math.clamp(surplus, 0, MAX_REMOVALS))) {
-      files.snapshots().delete(directory, old.name());
+    List<String> expired =
+        new ArrayList<>(ScheduledNames.expired(schedule, names, files.admin().trustedTime()));
+    expired.removeAll(protections.keySet());
+    if (!taken) {
+      history.create(names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
+    } else if (lock.isPositive()
+        && !isLocked(protections.get(names.getLast()))
+        && newestMs + schedule.lockMs() > nowMs) {
+      history.lock(names.getLast(), lock); // the lock is new, or the last leader did not get to it
     }
-    return surplus;
+    for (String old : expired.subList(0, Math.min(expired.size(), MAX_REMOVALS))) {
+      history.remove(old);
+    }
+    return expired.size() <= MAX_REMOVALS;
   }
 
-  /** Keeps the schedules of one tenant from using up the last snapshots of the cluster. */
-  private void requireShare(Schedule schedule, int taken) throws AshlarException {
-    if (taken + 1 > turns.share(schedule) * TreeCommand.CreateSnapshot.RESERVE
-        && files.admin().protection().snapshots() >= TreeCommand.CreateSnapshot.UNRESERVED) {
-      throw new AshlarException(
-          ErrorCode.TOO_LARGE,
-          "The cluster is near its limit of snapshots, and this schedule has its share of the rest");
-    }
-  }
-
-  /** Returns the number of old snapshots that were due for removal. */
-  private int followVolume(Schedule schedule, String name) throws AshlarException {
-    if (files.resolve(VolumeFiles.DIRECTORY).attr().inode() != schedule.directory()) {
-      throw new AshlarException(ErrorCode.NOT_FOUND, VolumeFiles.DIRECTORY + " was replaced");
-    }
-    List<String> scheduled = scheduledOfVolume(schedule);
-    if (!scheduled.contains(name)) {
-      volumes.snapshot(new VolumeName(schedule.volume(), name));
-      scheduled.add(name);
-    }
-    int surplus = scheduled.size() - schedule.keep();
-    for (String old : scheduled.subList(0, Math.clamp(surplus, 0, MAX_REMOVALS))) {
-      volumes.remove(new VolumeName(schedule.volume(), old));
-    }
-    return surplus;
-  }
-
-  /** Oldest first. A volume's owner can create any number of such names, so not all are read. */
-  private List<String> scheduledOfVolume(Schedule schedule) throws AshlarException {
-    String volume = schedule.volume() + "@";
-    List<MasterReply.Entry> entries = new ArrayList<>();
-    String after = volume + PREFIX;
-    for (boolean more = true; more && entries.size() < 2 * TreeCommand.SetSchedule.MAX_KEEP; ) {
-      MasterReply.Entries page = files.readdirCommitted(schedule.directory(), after, 200);
-      entries.addAll(page.entries());
-      after = page.more() ? entries.getLast().name() : "";
-      more = after.startsWith(volume + PREFIX);
-    }
-    return entries.stream()
-        .filter(entry -> entry.name().startsWith(volume))
-        .sorted(Comparator.comparingLong(entry -> entry.attr().inode()))
-        .map(entry -> entry.name().substring(volume.length()))
-        .filter(SCHEDULED.asMatchPredicate())
-        .collect(Collectors.toCollection(ArrayList::new));
+  private static boolean isLocked(TreeReply.@Nullable Protection protection) {
+    return protection != null && protection.lockedUntilMs() != 0;
   }
 }

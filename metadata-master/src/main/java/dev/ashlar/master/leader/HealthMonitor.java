@@ -7,6 +7,7 @@ import dev.ashlar.master.health.ExternalJobs;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.health.OverdueSchedules;
 import dev.ashlar.master.health.StatusChecks;
 import dev.ashlar.master.health.TrafficHistory;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
@@ -88,6 +89,11 @@ public final class HealthMonitor {
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
     externalJobs = new ExternalJobs(metadata.world()::nanoTime);
     checks.add(_ -> externalJobs.reasons());
+    OverdueSchedules overdue = new OverdueSchedules();
+    checks.add(_ ->
+        metadata.read(txn ->
+            overdue.reasons(
+                new Tables(txn), metadata.world().wallMs(), metadata.world().nanoTime())));
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(txn -> AbandonedReceives.reasons(new Tables(txn))));

@@ -14,14 +14,17 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.ArrayList;
@@ -165,22 +168,20 @@ public final class TreeQueries {
   private TreeReply.Schedules schedules() {
     List<TreeReply.Schedule> shown = new ArrayList<>();
     long characters = 0;
-    for (Found<SnapshotCommands.ScheduleRow> found :
-        t.all(SnapshotCommands.ScheduleRow.class, Table.SCHEDULES.key())) {
-      long directory = Keys.number(found.key(), 0);
-      if (t.inode(directory) != null && mayRead(directory)) {
-        String path = Inodes.path(t, directory);
-        characters += path.length();
-        shown.add(
-            new TreeReply.Schedule(
-                directory,
-                characters > 2 * PAGE_CHARACTERS ? shorten(path) : path,
-                Keys.name(found.key(), 1),
-                found.row().everyMs(),
-                found.row().keep()));
-      }
+    List<TreeCommand.ConfigureSchedule> readable =
+        Schedules.all(t).stream().filter(s -> mayRead(s.directory())).toList();
+    for (TreeCommand.ConfigureSchedule s : readable) {
+      String path = Inodes.path(t, s.directory());
+      characters += path.length();
+      shown.add(
+          new TreeReply.Schedule(
+              s.directory(),
+              characters > 2 * PAGE_CHARACTERS ? shorten(path) : path,
+              s.volume(),
+              s.everyMs(),
+              s.keep() + Retention.parse(s.retain()).maxKept()));
     }
-    return new TreeReply.Schedules(shown);
+    return new TreeReply.Schedules(shown, readable);
   }
 
   /** All schedules are listed in one message, which long paths must not overflow. */

@@ -90,6 +90,11 @@ final class Authorizer {
   /** Applies the rules that precede placement or depend on the leader's pins. */
   static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
     Caller caller = restricted(r);
+    if (s.command() instanceof TreeCommand.ConfigureSchedule m && m.lockMs() != 0) {
+      leader
+          .locks()
+          .requireAllowed(m.lockMs(), caller != null); // a schedule runs with a master's rights
+    }
     if (s.command() instanceof TreeCommand.LockSnapshot m) {
       return new TreeCommand.LockSnapshot(
           m.directory(), m.name(), m.termMs(), leader.locks().start(m.termMs(), caller != null));

@@ -178,6 +178,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           TreeCommand.ReleaseSnapshot _,
           TreeCommand.DeleteSnapshot _,
           TreeCommand.SetSchedule _,
+          TreeCommand.ConfigureSchedule _,
           TreeCommand.SetQuota _ -> {}
     }
     return s.command();

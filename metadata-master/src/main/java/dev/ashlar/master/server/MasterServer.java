@@ -6,9 +6,8 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.FatalHandler;
-import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
@@ -273,17 +272,7 @@ public final class MasterServer implements AutoCloseable {
   /** Whether this master leads and any snapshots are scheduled. */
   public boolean hasSchedules() {
     MasterNode n = node;
-    return n != null
-        && leads()
-        && n.metadata()
-            .read(txn ->
-                !new Tables(txn)
-                    .page(
-                        SnapshotCommands.ScheduleRow.class,
-                        Keys.Table.SCHEDULES.key(),
-                        Keys.Table.SCHEDULES.key(),
-                        1)
-                    .isEmpty());
+    return n != null && leads() && n.metadata().read(txn -> Schedules.any(new Tables(txn)));
   }
 
   public MasterConfig config() {

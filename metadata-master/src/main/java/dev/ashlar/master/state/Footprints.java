@@ -183,6 +183,7 @@ public final class Footprints {
       case TreeCommand.HoldSnapshotForSend m -> protection(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> protection(m, m.name());
       case TreeCommand.SetSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
+      case TreeCommand.ConfigureSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
       case TreeCommand.SetQuota m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
     };
   }

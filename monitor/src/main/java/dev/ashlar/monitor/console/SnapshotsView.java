@@ -3,6 +3,7 @@ package dev.ashlar.monitor.console;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -35,7 +36,11 @@ record SnapshotsView(
   /**
    * @param volume empty for the schedule of a directory
    */
-  record Schedule(String path, String volume, long everyMs, int keep) {}
+  record Schedule(String path, String volume, long everyMs, int keep, String retain, long lockMs) {
+    Schedule(String path, TreeCommand.ConfigureSchedule s) {
+      this(path, s.volume(), s.everyMs(), s.keep(), s.retain(), s.lockMs());
+    }
+  }
 
   static SnapshotsView read(
       AshlarFileSystem fs, long snapshotOffset, long volumeOffset, long scheduleOffset)
@@ -62,8 +67,8 @@ record SnapshotsView(
                     protections.get(s)))
             .toList();
     List<Schedule> schedules =
-        fs.snapshots().schedules().stream()
-            .map(s -> new Schedule(s.path(), s.volume(), s.everyMs(), s.keep()))
+        fs.snapshots().scheduleDetails().stream()
+            .map(s -> new Schedule(s.path(), s.settings()))
             .sorted(Comparator.comparing(Schedule::path).thenComparing(Schedule::volume))
             .toList();
     return new SnapshotsView(

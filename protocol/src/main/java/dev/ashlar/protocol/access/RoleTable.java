@@ -128,6 +128,7 @@ public final class RoleTable {
         SecurityRequest.CheckLockTerm.class,
         TreeCommand.DeleteSnapshot.class,
         TreeCommand.SetSchedule.class,
+        TreeCommand.ConfigureSchedule.class,
         PosixCommand.MakeSpecial.class,
         PosixCommand.CreateHeld.class,
         PosixCommand.Delegate.class,

@@ -67,10 +67,9 @@ public final class FailureReport {
               "The "
                   + job
                   + " job fails"
-                  + (item.isEmpty() ? "" : " for " + printable(item, MAX_MESSAGE_LENGTH))
+                  + (item.isEmpty() ? "" : " for " + printable(item))
                   + ": "
-                  + printable(
-                      expected ? String.valueOf(e.getMessage()) : e.toString(), MAX_MESSAGE_LENGTH);
+                  + printable(expected ? String.valueOf(e.getMessage()) : e.toString());
           Long sinceNs = failingSinceNs.putIfAbsent(item, nowNs);
           if (sinceNs == null) {
             LOG.atLevel(temporary ? Level.INFO : expected ? Level.WARN : Level.ERROR)
@@ -92,6 +91,10 @@ public final class FailureReport {
   }
 
   /** Tenants choose the names, which must neither forge lines nor overflow the report. */
+  public static String printable(String text) {
+    return printable(text, MAX_MESSAGE_LENGTH);
+  }
+
   private static String printable(String text, int length) {
     StringBuilder shown = new StringBuilder();
     text.codePoints()

@@ -34,7 +34,7 @@ public sealed interface TreeCommand extends Command.Extension {
   record DeleteSnapshot(long directory, String name) implements TreeCommand {}
 
   /**
-   * Replaces a snapshot schedule.
+   * Sets the interval of a snapshot schedule and the number to keep. Its retention and lock stay.
    *
    * @param volume empty for the directory itself, or the name of a volume in it
    * @param everyMs 0 to remove the schedule
@@ -44,6 +44,18 @@ public sealed interface TreeCommand extends Command.Extension {
     public static final long MIN_EVERY_MS = 1_000;
     public static final int MAX_KEEP = 1_000;
   }
+
+  /**
+   * Replaces all settings of a snapshot schedule; see {@link SetSchedule}. Needs feature level 5.
+   *
+   * @param retain the periods to keep beside the newest {@code keep}, such as {@code 24h,30d,12m},
+   *     or {@code none}
+   * @param lockMs the term of each new snapshot's lock, or 0
+   */
+  @Tag(4190)
+  record ConfigureSchedule(
+      long directory, String volume, long everyMs, int keep, String retain, long lockMs)
+      implements TreeCommand {}
 
   /** Replaces the limits of a tree; see {@link TreeReply.Quota}. */
   @Tag(3103)

@@ -33,11 +33,22 @@ public sealed interface TreeReply extends MasterReply.Tree {
   @Tag(3150)
   record SnapshotPage(List<Snapshot> snapshots, long next) implements TreeReply {}
 
-  /** See {@link TreeCommand.SetSchedule}. */
+  /** See {@link TreeCommand.SetSchedule}. Here, {@code keep} includes what a retention keeps. */
   record Schedule(long directory, String path, String volume, long everyMs, int keep) {}
 
+  /** A schedule with all its settings. */
+  record ScheduleDetails(String path, TreeCommand.ConfigureSchedule settings) {}
+
+  /**
+   * @param settings one for each schedule; empty from an older master
+   */
   @Tag(3151)
-  record Schedules(List<Schedule> schedules) implements TreeReply {}
+  record Schedules(List<Schedule> schedules, List<TreeCommand.ConfigureSchedule> settings)
+      implements TreeReply {
+    public Schedules(List<Schedule> schedules) {
+      this(schedules, List.of());
+    }
+  }
 
   /**
    * A changed inode, or a changed entry of a directory. Paths start with a slash, which stands for

@@ -45,7 +45,7 @@ class RoleTableTest {
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
-      CreateSnapshot DeleteSnapshot SetSchedule
+      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule
       """;
   private static final String SCAN =
       """

@@ -3,9 +3,12 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.ScheduleOptions;
+import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.transfer.SnapshotStreams;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -48,8 +51,29 @@ final class SnapshotActions {
   private SnapshotActions() {}
 
   private static void schedule(VolumeCall call) throws UsageException, IOException {
-    ScheduleOptions schedule = ScheduleOptions.of(call.invocation());
-    call.volumes().schedule(call.volume(0), Duration.ofMillis(schedule.everyMs()), schedule.keep());
+    ScheduleChange change = ScheduleChange.of(call.invocation());
+    VolumeName volume = call.volume(0);
+    Volumes volumes = call.volumes();
+    if (change.ends()) {
+      volumes.schedule(volume, Duration.ZERO, 0);
+      return;
+    }
+    var _ = volumes.identity(volume);
+    List<String> names =
+        volumes.names().stream()
+            .filter(name -> name.volume().equals(volume.volume()))
+            .map(VolumeName::snapshot)
+            .toList();
+    long directory = call.fs().resolve(VolumeFiles.DIRECTORY).attr().inode();
+    call.terminal()
+        .out()
+        .println(
+            change.apply(
+                call.fs(),
+                directory,
+                volume.volume(),
+                names,
+                volumes.protections(volume).keySet()));
   }
 
   private static void diff(VolumeCall call) throws UsageException, IOException {

@@ -204,6 +204,7 @@ public final class CommandGuard {
               .ifPresent(file -> permissions.requireRead(file.attr().inode()));
       case TreeCommand.HoldSnapshotForSend m -> permissions.requireWholeTree(m.directory());
       case TreeCommand.SetSchedule m -> manageTree(m);
+      case TreeCommand.ConfigureSchedule m -> manageTree(m);
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->

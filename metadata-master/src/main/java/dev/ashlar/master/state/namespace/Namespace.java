@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -162,6 +163,8 @@ public final class Namespace {
       requireReplaceable(r, source, target);
       names.remove(r.newParent(), r.newName(), target);
     }
+    Schedules.beforeRename(
+        c, r.newParent(), r.newName(), target == null ? 0 : target.inode(), source.inode());
     names.move(r.parent(), r.name(), source, r.newParent(), r.newName());
     return new Done();
   }

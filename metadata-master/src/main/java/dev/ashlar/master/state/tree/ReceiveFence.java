@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.ReceiveMarker;
+import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
 import java.util.List;
@@ -26,8 +27,6 @@ import org.jspecify.annotations.Nullable;
 final class ReceiveFence {
   /** Such snapshots keep what a restore or a transfer is about to replace. */
   private static final String SAFETY_PREFIX = "before-";
-
-  private static final String SCHEDULED_PREFIX = "auto-";
 
   /** A schedule also protects the other directories below it, so copies cannot stop it for long. */
   private static final Duration MAX_DELAY = Duration.ofHours(1);
@@ -62,7 +61,7 @@ final class ReceiveFence {
     }
     ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, c.level());
     Subtree tree = c.subtree(m.directory(), meter);
-    boolean waits = m.name().startsWith(SCHEDULED_PREFIX);
+    boolean waits = m.name().startsWith(ScheduledNames.PREFIX);
     for (byte[] key : c.keys(Table.RECEIVES.key(), MAX_EXAMINED)) {
       long copy = Keys.number(key, 0);
       meter.count(1);
@@ -83,8 +82,7 @@ final class ReceiveFence {
 
   /** A first snapshot has been due since the transfer began, at the latest. */
   private static boolean isOverdue(Tables t, long directory, long copy, long nowNs) {
-    SnapshotCommands.ScheduleRow schedule =
-        t.get(SnapshotCommands.ScheduleRow.class, Table.SCHEDULES.key(directory, ""));
+    Schedules.Row schedule = t.get(Schedules.Row.class, Table.SCHEDULES.key(directory, ""));
     List<Long> ids = SnapshotRow.idsOf(t, directory);
     SnapshotRow last =
         ids.isEmpty()

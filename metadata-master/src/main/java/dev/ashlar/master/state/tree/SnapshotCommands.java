@@ -18,7 +18,6 @@ import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
@@ -27,7 +26,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Creates and deletes directory snapshots and their schedules. */
+/** Creates and deletes directory snapshots. */
 @NullMarked
 public final class SnapshotCommands {
   /** Each version of a file makes reading its older ones slower. */
@@ -35,11 +34,6 @@ public final class SnapshotCommands {
 
   /** Half of the slots, so that a free one is near and is not reused soon. */
   static final int MAX_SNAPSHOTS = 16_384;
-
-  private static final int MAX_SCHEDULES = 4_096;
-
-  /** The value of SCHEDULES. */
-  public record ScheduleRow(long everyMs, int keep) {}
 
   /** The value of RETAINED_FILES. */
   record RetainedRow(long bytes) {}
@@ -76,7 +70,8 @@ public final class SnapshotCommands {
         delete(named(c, m.directory(), m.name()));
         yield new MasterReply.Done();
       }
-      case TreeCommand.SetSchedule m -> schedule(m);
+      case TreeCommand.SetSchedule m -> done(() -> Schedules.set(c, m));
+      case TreeCommand.ConfigureSchedule m -> done(() -> Schedules.set(c, m));
       case TreeCommand.SetQuota m -> new Quotas(c).set(m);
     };
   }
@@ -259,37 +254,5 @@ public final class SnapshotCommands {
 
   private static byte[] retainedKey(long snapshot, long inode, boolean deleted) {
     return Table.RETAINED_FILES.key(snapshot, inode, deleted ? 1 : 0);
-  }
-
-  private MasterReply schedule(TreeCommand.SetSchedule m) {
-    Inodes.directory(c, m.directory());
-    if (!m.volume().isEmpty()
-        && !(SnapshotNames.isValid(m.volume()) && Quotas.isVolumeDirectory(c, m.directory()))) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          "A schedule is for a directory, or for a volume in " + VolumeFiles.DIRECTORY);
-    }
-    byte[] key = Table.SCHEDULES.key(m.directory(), m.volume());
-    if (m.everyMs() == 0) {
-      c.delete(key);
-      return new MasterReply.Done();
-    }
-    if (m.everyMs() < TreeCommand.SetSchedule.MIN_EVERY_MS
-        || m.keep() < 1
-        || m.keep() > TreeCommand.SetSchedule.MAX_KEEP) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          "A schedule needs an interval of at least 1 s, and keeps 1 to "
-              + TreeCommand.SetSchedule.MAX_KEEP
-              + " snapshots");
-    }
-    if (c.bytes(key) == null
-        && c.keys(Table.SCHEDULES.key(), MAX_SCHEDULES).size() == MAX_SCHEDULES) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "A cluster can have " + MAX_SCHEDULES + " schedules: remove one first");
-    }
-    c.put(key, new ScheduleRow(m.everyMs(), m.keep()));
-    return new MasterReply.Done();
   }
 }

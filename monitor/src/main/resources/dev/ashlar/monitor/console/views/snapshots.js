@@ -74,6 +74,8 @@ function schedules({ total, items, next }, parameters) {
       ['Directory or volume', each => each.volume ? ['volume ', name(each.volume)] : directory(each), 'wrap'],
       ['Every', each => duration(each.everyMs)],
       ['Keeps', each => number(each.keep), 'number'],
+      ['Retains', each => each.retain === 'none' ? '–' : each.retain],
+      ['Locks for', each => each.lockMs > 0 ? duration(each.lockMs) : '–'],
     ]),
     pager('snapshots', parameters, 'schedules', next));
 }

@@ -1,0 +1,69 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.FailureReport;
+import dev.ashlar.protocol.internal.ScheduledNames;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Finds the schedules that lack their last snapshot, whatever the job that takes it reports.
+ * Thread-safe.
+ */
+@NullMarked
+public final class OverdueSchedules {
+  private static final long MARGIN_MS = Duration.ofMinutes(1).toMillis();
+
+  /** Gives a new leader and a new schedule their turn. */
+  private static final long PATIENCE_NS = Duration.ofMinutes(1).toNanos();
+
+  private Map<ConfigureSchedule, Long> missingSinceNs = Map.of();
+
+  public synchronized List<HealthReason> reasons(Tables t, long wallMs, long nowNs) {
+    Map<ConfigureSchedule, Long> missing = new HashMap<>();
+    List<HealthReason> reasons = new ArrayList<>();
+    for (ConfigureSchedule s : Schedules.all(t)) {
+      if (!hasRecentSnapshot(t, s, wallMs)) {
+        long sinceNs = missingSinceNs.getOrDefault(s, nowNs);
+        missing.put(s, sinceNs);
+        if (nowNs - sinceNs >= PATIENCE_NS) {
+          reasons.add(
+              HealthReason.warn(
+                  "SCHEDULE_OVERDUE",
+                  "The scheduled snapshot of "
+                      + FailureReport.printable(
+                          s.volume().isEmpty()
+                              ? Inodes.path(t, s.directory())
+                              : "volume " + s.volume())
+                      + " is overdue",
+                  "Look for JOB_FAILING and CLOCK_SKEW, and in the log of the leading master"));
+        }
+      }
+    }
+    missingSinceNs = missing;
+    return reasons;
+  }
+
+  private static boolean hasRecentSnapshot(Tables t, ConfigureSchedule s, long wallMs) {
+    Table table = s.volume().isEmpty() ? Table.SNAPSHOT_NAMES : Table.ENTRIES;
+    String prefix = (s.volume().isEmpty() ? "" : s.volume() + "@") + ScheduledNames.PREFIX;
+    byte[] from =
+        table.key(
+            s.directory(),
+            SnapshotNames.timed(prefix, Math.max(0, wallMs - MARGIN_MS - s.everyMs())));
+    byte[] to = table.key(s.directory(), SnapshotNames.timed(prefix, wallMs + MARGIN_MS));
+    return t.keysFrom(table.key(s.directory()), from, 1).stream()
+        .anyMatch(key -> Arrays.compareUnsigned(key, to) < 0);
+  }
+}
