@@ -133,6 +133,10 @@ final class Simulation {
     }
     if (plan.catastrophe()) {
       catastrophe();
+    } else if (plan.takesSnapshots()) {
+      cluster.loads().forEach(l -> l.setPaused(true));
+      await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
+      new LockDrill(cluster, scheduler, auditor, new Random(plan.seed())).run();
     }
   }
 

@@ -4,10 +4,13 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -23,12 +26,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Creates, reads and deletes directory snapshots while the other workloads change the files. A
- * snapshot must hold what a read during its creation could have returned, and never change.
+ * snapshot must hold what a read during its creation could have returned, and never change. Every
+ * third is locked, and must then outlast nine tenths of its term under any clocks.
  */
 @NullMarked
 final class SnapshotWorkload {
   private static final int MAX_SNAPSHOTS = 4;
   private static final int FILES_PER_STEP = 4;
+  private static final Duration LOCK = Duration.ofSeconds(30);
   private static final long NEVER = Long.MAX_VALUE;
 
   private final Model model;
@@ -48,10 +53,17 @@ final class SnapshotWorkload {
     long deletedNs = NEVER;
     boolean deletionBegun;
 
+    /** No deletion can succeed before this time. */
+    long lockedUntilNs;
+
     Taken(String directory, long begunNs, Consumer<Map<String, Attr>> checkTrees) {
       this.directory = directory;
       this.begunNs = begunNs;
       this.checkTrees = checkTrees;
+    }
+
+    boolean mayBeGone(SimWorld world) {
+      return deletionBegun && world.scheduler().nowNs() >= lockedUntilNs;
     }
   }
 
@@ -64,9 +76,12 @@ final class SnapshotWorkload {
     List<Snapshot> all = list(fs, world);
     RandomGenerator random = world.random();
     if (all.isEmpty() || (all.size() < MAX_SNAPSHOTS && random.nextBoolean())) {
-      verify(fs, world, create(fs, world, model.randomDirectory(random)), FILES_PER_STEP);
+      boolean locked = byName.size() % 3 == 1 && fs.featureLevel() >= FeatureLevel.SNAPSHOT_LOCKS;
+      Snapshot created =
+          create(fs, world, model.randomDirectory(random), locked ? LOCK : Duration.ZERO);
+      verify(fs, world, created, FILES_PER_STEP);
     } else if (random.nextInt(3) == 0) {
-      delete(fs, world, all.get(random.nextInt(all.size())));
+      var _ = delete(fs, world, all.get(random.nextInt(all.size())));
     } else {
       verify(fs, world, all.get(random.nextInt(all.size())), FILES_PER_STEP);
     }
@@ -82,7 +97,9 @@ final class SnapshotWorkload {
 
   boolean deleteAll(AshlarFileSystem fs, SimWorld world) throws AshlarException {
     for (Snapshot snapshot : list(fs, world)) {
-      delete(fs, world, snapshot);
+      while (!delete(fs, world, snapshot)) {
+        Workload.pause(world, LOCK.toNanos() / 10);
+      }
     }
     return true;
   }
@@ -100,7 +117,7 @@ final class SnapshotWorkload {
         .forEach(t -> t.existedNs = Math.min(t.existedNs, world.scheduler().nowNs()));
     byName.forEach((name, taken) -> {
       boolean listed = all.stream().anyMatch(snapshot -> snapshot.name().equals(name));
-      if (listed ? taken.deletedNs < fromNs : taken.existedNs < fromNs && !taken.deletionBegun) {
+      if (listed ? taken.deletedNs < fromNs : taken.existedNs < fromNs && !taken.mayBeGone(world)) {
         throw new Violation(
             "Snapshot " + name + (listed ? " is listed after its deletion" : " has vanished"));
       }
@@ -110,6 +127,11 @@ final class SnapshotWorkload {
 
   /** Takes a snapshot of a directory, whose path is empty for the root. */
   Snapshot create(AshlarFileSystem fs, SimWorld world, String directory) throws AshlarException {
+    return create(fs, world, directory, Duration.ZERO);
+  }
+
+  Snapshot create(AshlarFileSystem fs, SimWorld world, String directory, Duration lock)
+      throws AshlarException {
     long inode = fs.resolve(directory + "/").attr().inode();
     String name = "s" + byName.size();
     Taken taken =
@@ -117,8 +139,9 @@ final class SnapshotWorkload {
             directory,
             world.scheduler().nowNs(),
             directory.isEmpty() ? trees.snapshotCheck() : _ -> {});
+    taken.lockedUntilNs = taken.begunNs + lock.toNanos() * 88 / 100; // clocks also drift
     byName.put(name, taken);
-    Snapshot snapshot = fs.snapshots().create(inode, name);
+    Snapshot snapshot = fs.snapshots().create(inode, name, lock);
     taken.existedNs = Math.min(taken.existedNs, world.scheduler().nowNs());
     world
         .scheduler()
@@ -127,15 +150,27 @@ final class SnapshotWorkload {
     return snapshot;
   }
 
-  private void delete(AshlarFileSystem fs, SimWorld world, Snapshot snapshot)
+  /** Returns false if the snapshot is locked. */
+  private boolean delete(AshlarFileSystem fs, SimWorld world, Snapshot snapshot)
       throws AshlarException {
     taken(snapshot).deletionBegun = true;
-    fs.snapshots().delete(snapshot.directory(), snapshot.name());
+    try {
+      fs.snapshots().delete(snapshot.directory(), snapshot.name());
+    } catch (AshlarException e) {
+      if (e.reason() != ErrorReason.SNAPSHOT_LOCKED) {
+        throw e;
+      }
+      return false;
+    }
+    if (!taken(snapshot).mayBeGone(world)) {
+      throw new Violation("Snapshot " + snapshot.name() + " was deleted while it was locked");
+    }
     taken(snapshot).deletedNs = world.scheduler().nowNs();
     world
         .scheduler()
         .trace()
         .note(world.scheduler().nowNs(), "deleted snapshot " + snapshot.name());
+    return true;
   }
 
   /** Checks all names, and the content of up to {@code limit} files. */
@@ -155,7 +190,7 @@ final class SnapshotWorkload {
       }
     } catch (AshlarException e) {
       if ((e.code() == ErrorCode.NOT_FOUND || e.code() == ErrorCode.VERSION_GONE)
-          && !taken.deletionBegun) {
+          && !taken.mayBeGone(world)) {
         throw new Violation("A part of " + reader + " is gone: " + e.getMessage(), e);
       }
       throw e;

@@ -1,0 +1,68 @@
+package dev.ashlar.simulation;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import java.time.Duration;
+import java.util.Random;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Moves the wall clocks of leaders by up to ten years, and kills leaders, while a snapshot is
+ * locked. The chunk servers know the time, so the lock must last its whole term, and end soon after
+ * it.
+ */
+@NullMarked
+record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Random random) {
+  private static final long SECOND = 1_000_000_000L;
+  private static final Duration TERM = Duration.ofSeconds(100);
+
+  /** Needs a healthy, idle cluster, and leaves the traces of wrong times in its metadata. */
+  void run() {
+    SnapshotWorkload snapshots = cluster.snapshots();
+    long startNs = scheduler.nowNs();
+    Snapshot snapshot =
+        auditor.runJob((fs, world) -> snapshots.create(fs, world, "", TERM), 60 * SECOND);
+    if (snapshot == null || auditor.runJob(snapshots::verifyAll, 600 * SECOND) == null) {
+      throw new Violation("A healthy cluster fails to take and read a locked snapshot");
+    }
+
+    long endNs = startNs + TERM.toNanos() * 98 / 100; // clocks also drift
+    for (int step = 0; scheduler.nowNs() < endNs - 2 * SECOND; step++) {
+      disturbLeader(step < 10);
+      scheduler.runUntil(scheduler.nowNs() + SECOND);
+      auditor.runJob((fs, world) -> requireLocked(fs, snapshot, endNs), SECOND);
+    }
+
+    cluster.clearFaults();
+    scheduler.runUntil(scheduler.nowNs() + TERM.toNanos());
+    if (!Boolean.TRUE.equals(
+        auditor.runJob(
+            (fs, world) -> snapshots.verifyAll(fs, world) && snapshots.deleteAll(fs, world),
+            600 * SECOND))) {
+      throw new Violation("A snapshot cannot be read and deleted after the end of its lock");
+    }
+  }
+
+  private void disturbLeader(boolean mayKill) {
+    MasterMachine leader = cluster.leader();
+    if (leader != null && random.nextInt(4) == 0) {
+      long limitMs = Duration.ofDays(random.nextBoolean() ? 1 : 3_650).toMillis();
+      leader.clock().resetWallClock();
+      leader.clock().jump(random.nextLong(-limitMs, limitMs));
+      if (mayKill) {
+        leader.crash(random.nextBoolean(), SECOND);
+      }
+    }
+  }
+
+  /** Asks instead of deleting, because a deletion that arrives late would end the last check. */
+  private boolean requireLocked(AshlarFileSystem fs, Snapshot snapshot, long endNs)
+      throws AshlarException {
+    if (!fs.snapshots().protections(snapshot.directory()).containsKey(snapshot.name())
+        && scheduler.nowNs() < endNs) {
+      throw new Violation("The lock of snapshot " + snapshot.name() + " has ended early");
+    }
+    return true;
+  }
+}
