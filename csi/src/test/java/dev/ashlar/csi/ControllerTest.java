@@ -110,6 +110,23 @@ class ControllerTest {
     List.of(snapshot, clone, restored.getVolumeId()).forEach(csi::delete);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "shared"})
+  void heldSnapshotIsNotDeletedAndKeepsItsDeletedVolume(String kind) throws IOException {
+    String id = csi.create("v", Driver.capability(kind), MIB, "");
+    String snapshot = csi.snapshot(id, "s");
+    Id parsed = Id.ofSnapshot(snapshot).orElseThrow();
+    boolean block = parsed.kind() == Id.Kind.BLOCK;
+    long directory = fs.resolve(block ? "/.volumes" : pathOf(id)).attr().inode();
+    String name = block ? parsed.volumeName().toString() : parsed.snapshot();
+    fs.snapshots().hold(directory, name, "job", "");
+    csi.delete(id);
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(snapshot));
+    assertEquals(1, new Records(fs, "snapshots").keys("", 10).size());
+    assertTrue(fs.snapshots().release(directory, name, "job"));
+    csi.delete(snapshot);
+  }
+
   @Test
   void badRequestsAreRefusedAndLeaveNothing() {
     String id = csi.create("v", RAW, MIB, "");
