@@ -189,7 +189,7 @@ class SnapshotLocksTest {
     done(w.ask(new Command.ReleaseLease(log, epoch)));
     World.attr(w.ask(new Command.HardLink(log, home, "a@b")));
     refused(ErrorCode.CONFLICT, lock(volumes, "db@s", DAY));
-    refused(ErrorCode.NOT_FOUND, lock(home, "a@b", DAY));
+    refused(ErrorCode.PERMISSION, lock(home, "a@b", DAY));
     refused(ErrorCode.NOT_FOUND, lock(volumes, "db", DAY));
   }
 

@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -169,11 +170,18 @@ public record ProtectionCommands(Changes c) {
       return;
     }
     EntryRow entry = Inodes.entryIfValid(c, target.directory(), target.name());
-    if (entry == null
-        || entry.type() != FileType.FILE
-        || !Quotas.isVolumeDirectory(c, target.directory())) {
+    if (entry == null || entry.type() != FileType.FILE) {
       throw new Refusal(
           ErrorCode.NOT_FOUND, "There is no such snapshot of a volume: see 'ashlar volume info'");
+    }
+    if (!Quotas.isVolumeDirectory(c, target.directory())) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          "Locking or holding "
+              + target.name()
+              + " needs its file to be in "
+              + VolumeFiles.DIRECTORY
+              + ", and that not to be a symbolic link");
     }
   }
 }
