@@ -179,8 +179,15 @@ public final class Snapshots {
 
   /** The locks and holds of a directory's snapshots, by the names of those that have any. */
   public Map<String, TreeReply.Protection> protections(long directory) throws AshlarException {
+    return protections(directory, "");
+  }
+
+  /** The same for the names that have a prefix. */
+  public Map<String, TreeReply.Protection> protections(long directory, String prefix)
+      throws AshlarException {
     Map<String, TreeReply.Protection> byName = new TreeMap<>();
-    listProtections(directory).forEach(protection -> byName.put(protection.name(), protection));
+    listProtections(directory, prefix)
+        .forEach(protection -> byName.put(protection.name(), protection));
     return byName;
   }
 
@@ -191,7 +198,7 @@ public final class Snapshots {
     listed.forEach(snapshot -> byKey.put(snapshot.directory() + "/" + snapshot.name(), snapshot));
     boolean one = listed.stream().map(Snapshot::directory).distinct().count() == 1;
     Map<Snapshot, TreeReply.Protection> found = new HashMap<>();
-    for (TreeReply.Protection each : listProtections(one ? listed.getFirst().directory() : 0)) {
+    for (TreeReply.Protection each : listProtections(one ? listed.getFirst().directory() : 0, "")) {
       Snapshot snapshot = byKey.get(each.directory() + "/" + each.name());
       if (snapshot != null) {
         found.put(snapshot, each);
@@ -202,10 +209,11 @@ public final class Snapshots {
 
   /** The locks and holds of all snapshots in the cluster, those of volumes included. */
   public List<TreeReply.Protection> protections() throws AshlarException {
-    return listProtections(0);
+    return listProtections(0, "");
   }
 
-  private List<TreeReply.Protection> listProtections(long directory) throws AshlarException {
+  private List<TreeReply.Protection> listProtections(long directory, String prefix)
+      throws AshlarException {
     List<TreeReply.Protection> all = new ArrayList<>();
     byte[] cursor = {};
     for (boolean more = services.level().atLeast(FeatureLevel.SNAPSHOT_LOCKS);
@@ -215,7 +223,7 @@ public final class Snapshots {
           services
               .masters()
               .query(
-                  new TreeRequest.ListProtections(directory, cursor),
+                  new TreeRequest.ListProtections(directory, prefix, cursor),
                   TreeReply.ProtectionPage.class);
       all.addAll(page.protections());
       cursor = page.next();

@@ -7,6 +7,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
@@ -341,7 +342,13 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     if (wanted.type() == NodeType.FILE) {
       volumes.checkDetached(old.parent(), old.name());
       if (mode == Mode.RESTORE && !live.policy().equals(wanted.policy())) {
-        live = fs.setPolicy(live.inode(), wanted.policy());
+        try {
+          live = fs.setPolicy(live.inode(), wanted.policy());
+        } catch (AshlarException e) {
+          if (e.reason() != ErrorReason.SNAPSHOT_LOCKED) { // a later lock keeps the higher parity
+            throw e;
+          }
+        }
       }
       FileEditor content = new FileEditor(fs, 0, old.name(), live, wanted, "", 0);
       open = new Open(content, wanted, content::finish, true, 0);

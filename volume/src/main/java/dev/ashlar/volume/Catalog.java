@@ -120,13 +120,13 @@ final class Catalog {
     return directory();
   }
 
-  /** The locks and holds of the snapshots of all volumes. */
-  Map<VolumeName, TreeReply.Protection> protections() throws AshlarException {
+  /** The locks and holds of the snapshots whose full names have a prefix. */
+  Map<VolumeName, TreeReply.Protection> protections(String prefix) throws AshlarException {
     Map<VolumeName, TreeReply.Protection> found = new LinkedHashMap<>();
     Optional<Attr> directory = resolve(DIRECTORY);
     if (directory.isPresent()) {
       fs.snapshots()
-          .protections(directory.get().inode())
+          .protections(directory.get().inode(), prefix)
           .forEach((name, protection) ->
               VolumeName.tryParse(name)
                   .filter(VolumeName::isSnapshot)

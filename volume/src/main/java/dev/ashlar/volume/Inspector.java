@@ -36,9 +36,7 @@ record Inspector(Catalog catalog) {
     try {
       return read(name, withSavings);
     } catch (AshlarException e) {
-      if (!NOT_A_LOG.contains(e.code())
-          || catalog.protections().keySet().stream()
-              .noneMatch(kept -> kept.withoutSnapshot().equals(name))) {
+      if (!NOT_A_LOG.contains(e.code()) || catalog.protections(name + "@").isEmpty()) {
         throw e;
       }
       List<VolumeInfo.Snapshot> snapshots = describe(catalog.snapshots(name), null);

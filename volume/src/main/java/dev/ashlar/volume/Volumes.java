@@ -351,18 +351,15 @@ public final class Volumes {
 
   /** The locks and holds of the snapshots of all volumes. */
   public Map<VolumeName, TreeReply.Protection> protections() throws AshlarException {
-    return catalog.protections();
+    return catalog.protections("");
   }
 
   /** The locks and holds of a volume's snapshots, by the names after the {@code @}. */
   public Map<String, TreeReply.Protection> protections(VolumeName volume) throws AshlarException {
     Map<String, TreeReply.Protection> own = new TreeMap<>();
-    protections()
-        .forEach((snapshot, protection) -> {
-          if (snapshot.volume().equals(volume.volume())) {
-            own.put(snapshot.snapshot(), protection);
-          }
-        });
+    catalog
+        .protections(volume.volume() + "@")
+        .forEach((snapshot, protection) -> own.put(snapshot.snapshot(), protection));
     return own;
   }
 

@@ -143,9 +143,9 @@ public final class TreeQueries {
 
   private TreeReply.ProtectionPage protections(TreeRequest.ListProtections m) {
     Table table = Table.SNAPSHOT_PROTECTIONS;
-    byte[] prefix = m.directory() == 0 ? table.key() : table.key(m.directory());
-    if (m.cursor().length > 2 * Keys.MAX_NAME_BYTES) {
-      throw new Refusal(ErrorCode.INVALID, "This is not the cursor of a page of locks and holds");
+    byte[] prefix = m.directory() == 0 ? table.key() : table.key(m.directory(), m.prefix());
+    if (Math.max(prefix.length, m.cursor().length) > Keys.MAX_NAME_BYTES + table.key(0, 0).length) {
+      throw new Refusal(ErrorCode.INVALID, "The prefix or cursor is longer than any name");
     }
     int limit = TreeRequest.PAGE / 20;
     byte[] from = Arrays.compareUnsigned(m.cursor(), prefix) > 0 ? m.cursor() : prefix;

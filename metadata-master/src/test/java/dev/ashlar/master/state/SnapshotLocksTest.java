@@ -115,7 +115,8 @@ class SnapshotLocksTest {
   private Map<String, List<String>> listed(Caller caller) {
     MasterReply page =
         w.read(txn ->
-            new TreeQueries(txn, caller).answer(new TreeRequest.ListProtections(0, new byte[0])));
+            new TreeQueries(txn, caller)
+                .answer(new TreeRequest.ListProtections(0, "", new byte[0])));
     return ((TreeReply.ProtectionPage) page)
         .protections().stream()
             .collect(Collectors.toMap(TreeReply.Protection::name, TreeReply.Protection::holders));
@@ -191,6 +192,22 @@ class SnapshotLocksTest {
     refused(ErrorCode.CONFLICT, lock(volumes, "db@s", DAY));
     refused(ErrorCode.PERMISSION, lock(home, "a@b", DAY));
     refused(ErrorCode.NOT_FOUND, lock(volumes, "db", DAY));
+  }
+
+  @Test
+  void dataOfALockedSnapshotKeepsItsParity() {
+    long inside = w.file(home, "inside", 1, 1);
+    long outside = w.file(Attr.ROOT, "outside", 1, 1);
+    x.ask(TreeReply.SnapshotPage.class, new CreateSnapshot(Attr.ROOT, "unlocked", 1, false, 0));
+    x.ask(TreeReply.SnapshotPage.class, new CreateLockedSnapshot(create("t", 0), DAY, at(0)));
+    long later = w.file(home, "later", 1, 1);
+    done(w.ask(new Command.Rename(home, "inside", Attr.ROOT, "moved", true, false)));
+
+    refusedAs(
+        ErrorReason.SNAPSHOT_LOCKED, w.ask(new ExtentCommand.SetFilePolicy(inside, "mirror-1")));
+    World.attr(w.ask(new ExtentCommand.SetFilePolicy(inside, ExtentWorld.CODED)));
+    World.attr(w.ask(new ExtentCommand.SetFilePolicy(outside, "mirror-1")));
+    World.attr(w.ask(new ExtentCommand.SetFilePolicy(later, "mirror-1")));
   }
 
   @Test

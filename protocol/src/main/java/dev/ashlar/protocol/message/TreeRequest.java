@@ -64,10 +64,11 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    * Answered by {@link TreeReply.ProtectionPage}.
    *
    * @param directory 0 for all directories
+   * @param prefix of the names within one directory
    * @param cursor empty, or the {@code next} of the previous page
    */
   @Tag(4100)
-  record ListProtections(long directory, byte[] cursor) implements TreeRequest {}
+  record ListProtections(long directory, String prefix, byte[] cursor) implements TreeRequest {}
 
   /**
    * Finds the files that share data with one in a snapshot. Answered by {@link TreeReply.Clones}.

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
@@ -107,6 +108,10 @@ public final class ExtentCommands {
       return new MasterReply.AttrReply(old);
     }
     leases.requireIdle(m.inode());
+    if (c.level() >= FeatureLevel.SNAPSHOT_LOCKS
+        && Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
+      ProtectionGuard.requireLowerParityAllowed(c, m.inode());
+    }
     if (c.lease(m.inode()) != null) {
       c.put(
           Table.WRITER_POLICIES.key(m.inode()),

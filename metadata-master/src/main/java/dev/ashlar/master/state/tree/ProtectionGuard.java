@@ -1,6 +1,9 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.Footprint;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
@@ -9,7 +12,9 @@ import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.SnapshotIds;
@@ -19,11 +24,14 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /** Refuses what the locks and holds of snapshots forbid, whoever sends the command. */
 @NullMarked
 public final class ProtectionGuard {
+  private static final int PAGE = 64;
+
   private ProtectionGuard() {}
 
   /** Refuses to remove a snapshot that is locked or held. */
@@ -90,6 +98,45 @@ public final class ProtectionGuard {
     if (file != null && ProtectionRow.isLockedFile(t, file)) {
       requireRemovable(t, new Target(file.parent(), file.name()));
     }
+  }
+
+  /**
+   * Refuses to lower the parity of a file that a directory's locked snapshot contains, because they
+   * share the data that would be re-encoded.
+   */
+  public static void requireLowerParityAllowed(Changes c, long inode) {
+    if (c.newestFrozenVersion(inode) >= 0 && mayBeInLockedSnapshot(c.stored(), inode)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReason.SNAPSHOT_LOCKED,
+          "",
+          Inodes.path(c, inode)
+              + ": shares its data with a locked snapshot, so its parity cannot be lowered: choose another policy, or replace it with a copy");
+    }
+  }
+
+  /** Also true if there are too many locks to tell. */
+  private static boolean mayBeInLockedSnapshot(Tables t, long inode) {
+    byte[] all = Table.SNAPSHOT_PROTECTIONS.key();
+    List<Found<ProtectionRow>> page = t.page(ProtectionRow.class, all, all, PAGE);
+    while (!page.isEmpty()) {
+      for (Found<ProtectionRow> found : page) {
+        Target target = Target.of(found.key());
+        SnapshotRow snapshot =
+            found.row().lock() == null
+                ? null
+                : SnapshotRow.byName(t, target.directory(), target.name());
+        t.reads().count(snapshot == null ? 1 : 10);
+        if (t.reads().isExhausted()
+            || (snapshot != null
+                && inode < snapshot.nextInode()
+                && t.subtree(snapshot, snapshot.directory()).contains(inode))) {
+          return true;
+        }
+      }
+      page = t.page(ProtectionRow.class, all, Keys.next(page.getLast().key()), PAGE);
+    }
+    return false;
   }
 
   /**
