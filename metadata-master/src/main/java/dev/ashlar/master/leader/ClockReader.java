@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.protocol.message.ClockReading;
-import java.util.Collection;
+import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -13,19 +13,19 @@ final class ClockReader {
   private final long leader;
   private final LongSupplier nanoTime;
   private final LongSupplier wallMs;
-  private final Supplier<Optional<Collection<Long>>> serverOffsetsMs;
+  private final Supplier<Optional<LongSummaryStatistics>> serverOffsetsMs;
   private final long beganNs;
   private final long beganMs;
 
   /**
-   * @param serverOffsetsMs how far the wall clock of each chunk server is ahead of the leader's;
+   * @param serverOffsetsMs how far the wall clock of each other server is ahead of the leader's;
    *     empty while servers have yet to report
    */
   ClockReader(
       long leader,
       LongSupplier nanoTime,
       LongSupplier wallMs,
-      Supplier<Optional<Collection<Long>>> serverOffsetsMs) {
+      Supplier<Optional<LongSummaryStatistics>> serverOffsetsMs) {
     this.leader = leader;
     this.nanoTime = nanoTime;
     this.wallMs = wallMs;
@@ -41,10 +41,10 @@ final class ClockReader {
     return serverOffsetsMs
         .get()
         .map(offsets -> {
-          var clocks = offsets.stream().mapToLong(offset -> nowMs + offset).summaryStatistics();
-          clocks.accept(nowMs);
-          clocks.accept(beganMs + monotonicMs);
-          return new ClockReading(leader, monotonicMs, clocks.getMin(), clocks.getMax());
+          offsets.accept(0);
+          offsets.accept(beganMs + monotonicMs - nowMs);
+          return new ClockReading(
+              leader, monotonicMs, nowMs + offsets.getMin(), nowMs + offsets.getMax());
         });
   }
 }

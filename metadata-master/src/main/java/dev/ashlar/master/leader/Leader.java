@@ -185,7 +185,14 @@ public final class Leader {
         new LockService(
             metadata,
             timing,
-            new ClockReader(rollback.leaderId(), clock, wallMs, () -> Optional.of(List.of())));
+            new ClockReader(
+                rollback.leaderId(),
+                clock,
+                wallMs,
+                () ->
+                    liveness.awaitedServers().isEmpty()
+                        ? Optional.of(clusterClock.offsets())
+                        : Optional.empty()));
     admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
     health.register(admission::healthReasons);
     health.register(_ ->
@@ -386,12 +393,14 @@ public final class Leader {
   /** Processes a chunk server's heartbeat and returns its tasks, keys and other instructions. */
   public MasterReply.Orders heartbeat(Heartbeat h) throws AshlarException {
     rollback.inspect(h);
+    // First, so that the clock of a server is known once it is no longer awaited.
+    clusterClock.record("chunk server " + h.server(), h.host(), h.clockMs());
     Topology topology = metadata.topology();
     liveness.topology(topology);
     LivenessTracker.HeartbeatResult heard =
         liveness.recordHeartbeat(admission.withAbsentDisks(h, topology));
     stopped.recordHeartbeat(h.server());
-    clusterClock.record("chunk server " + h.server(), h.host(), h.clockMs());
+
     if (heard.restarted()) {
       dispatcher.restarted(h.server());
     }

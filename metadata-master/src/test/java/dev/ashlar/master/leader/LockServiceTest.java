@@ -20,9 +20,9 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
-import java.util.Collection;
-import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Optional;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -57,8 +57,10 @@ class LockServiceTest {
     metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command));
   }
 
-  private Optional<Collection<Long>> offsets() {
-    return serverReported ? Optional.of(List.of(serverErrorMs - leaderErrorMs)) : Optional.empty();
+  private Optional<LongSummaryStatistics> offsets() {
+    return serverReported
+        ? Optional.of(LongStream.of(serverErrorMs - leaderErrorMs).summaryStatistics())
+        : Optional.empty();
   }
 
   private void failOver() {
