@@ -44,6 +44,9 @@ public final class FeatureLevel {
   /** Schedules have a retention and a lock, and belong to one volume rather than to its name. */
   public static final int SCHEDULE_RETENTION = 5;
 
+  /** The disks record revocations, removed keys and changed files for a recovery. */
+  public static final int RECOVERY_NOTES = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

@@ -483,18 +483,23 @@ final class ChunkHandler implements RpcHandler {
   }
 
   private void answer(RpcRequest request, ManifestRequest message) throws AshlarException {
-    ManifestFile manifest = disks.inService(message.disk()).manifest();
+    ServedDisk disk = disks.inService(message.disk());
     switch (message) {
       case ManifestRequest.ReadManifest _ ->
-          request.reply(new ChunkReply.Manifest(manifest.read()));
+          request.reply(new ChunkReply.Manifest(disk.manifest().read()));
       case ManifestRequest.WriteManifest m -> {
-        manifest.write(m.manifest());
+        disk.manifest().write(m.manifest().cluster(), m.manifest());
         request.reply(new ChunkReply.Manifest(null));
+      }
+      case ManifestRequest.ReadNotes _ -> request.reply(new ChunkReply.Notes(disk.notes().read()));
+      case ManifestRequest.WriteNotes m -> {
+        disk.notes().write(m.notes().cluster(), m.notes());
+        request.reply(new ChunkReply.Notes(null));
       }
       case ManifestRequest.ReadBackupBlock m -> {
         checkKey(m.block());
         checkRange(m.offset(), m.length());
-        manifest.requireListed(m.block().chunk());
+        disk.requireBackupChunk(m.block().chunk());
         try (BlockBytes bytes = disks.serving(m.disk()).locate(m.block(), m.offset(), m.length())) {
           request.reply(
               new ChunkReply.BlockData(bytes.offset(), bytes.crcs(), bytes.blockLength()),

@@ -5,7 +5,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,30 +17,31 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The {@link BackupManifest} of one disk: the file {@code metadata.manifest}, which holds a CRC32C
- * (u32) and the record. Its methods block.
- */
+/** A file of one disk that holds a CRC32C (u32) and a record for the masters. Its methods block. */
 @NullMarked
-final class ManifestFile {
-  private static final Logger LOG = LoggerFactory.getLogger(ManifestFile.class);
+final class RecordFile<T extends Record> {
+  private static final Logger LOG = LoggerFactory.getLogger(RecordFile.class);
 
   private final ServedDisk disk;
+  private final String name;
+  private final Class<T> type;
 
-  ManifestFile(ServedDisk disk) {
+  RecordFile(ServedDisk disk, String name, Class<T> type) {
     this.disk = disk;
+    this.name = name;
+    this.type = type;
   }
 
   private Path path() {
-    return disk.path().resolve("metadata.manifest");
+    return disk.path().resolve(name);
   }
 
   /** Returns null if there is none or it is damaged. */
-  @Nullable BackupManifest read() {
+  @Nullable T read() {
     try {
       ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(path()));
       if (bytes.remaining() > Integer.BYTES && bytes.getInt() == Checksums.crc(bytes)) {
-        return RecordCodec.decode(BackupManifest.class, bytes);
+        return RecordCodec.decode(type, bytes);
       }
       LOG.warn("Ignoring {}: checksum mismatch", path());
     } catch (NoSuchFileException e) {
@@ -53,15 +53,14 @@ final class ManifestFile {
   }
 
   /** Writes nothing if the file is up to date. */
-  void write(BackupManifest manifest) throws AshlarException {
-    if (manifest.cluster() != disk.store().clusterId()) {
+  void write(long cluster, T value) throws AshlarException {
+    if (cluster != disk.store().clusterId()) {
       throw new AshlarException(
-          ErrorCode.INVALID,
-          "Disk " + DiskName.id(disk.id()) + " belongs to another cluster than the backup");
+          ErrorCode.INVALID, "Disk " + DiskName.id(disk.id()) + " belongs to another cluster");
     }
-    byte[] record = RecordCodec.encode(manifest);
+    byte[] record = RecordCodec.encode(value);
     synchronized (this) {
-      BackupManifest stored = read();
+      T stored = read();
       try {
         if (stored == null || !Arrays.equals(RecordCodec.encode(stored), record)) {
           AtomicFile.replace(
@@ -75,16 +74,6 @@ final class ManifestFile {
         throw new AshlarException(
             ErrorCode.UNAVAILABLE, "Cannot write " + path() + ": " + e.getMessage(), e);
       }
-    }
-  }
-
-  /** Refuses a read that would need a token. */
-  void requireListed(long chunk) throws AshlarException {
-    BackupManifest manifest = read();
-    if (manifest == null || !manifest.lists(chunk)) {
-      throw new AshlarException(
-          ErrorCode.NOT_FOUND,
-          "Chunk " + Long.toHexString(chunk) + " is not part of a backup on this disk");
     }
   }
 }

@@ -2,8 +2,12 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.RecoveryNotes;
+import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -37,7 +41,10 @@ final class ServedDisk {
   private volatile byte[] stamp = new byte[0];
 
   private final ScrubStatus scrub = new ScrubStatus();
-  private final ManifestFile manifest = new ManifestFile(this);
+  private final RecordFile<BackupManifest> manifest =
+      new RecordFile<>(this, "metadata.manifest", BackupManifest.class);
+  private final RecordFile<RecoveryNotes> notes =
+      new RecordFile<>(this, "metadata.notes", RecoveryNotes.class);
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();
 
   ServedDisk(DiskDir dir, BlockStore store, WriteAdmissionQueue writeQueue) {
@@ -154,8 +161,22 @@ final class ServedDisk {
     return scrub;
   }
 
-  ManifestFile manifest() {
+  RecordFile<BackupManifest> manifest() {
     return manifest;
+  }
+
+  RecordFile<RecoveryNotes> notes() {
+    return notes;
+  }
+
+  /** Refuses a read that would need a token. */
+  void requireBackupChunk(long chunk) throws AshlarException {
+    BackupManifest stored = manifest.read();
+    if (stored == null || !stored.lists(chunk)) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          "Chunk " + Long.toHexString(chunk) + " is not part of a backup on this disk");
+    }
   }
 
   DiskReport report() {

@@ -23,8 +23,10 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
@@ -100,7 +102,9 @@ public final class FsckCommand implements CliCommand {
         report = report.withVolumes(VolumeLoss.find(connection.fs(), report.problems(), volumes));
       }
       if (in.has("json")) {
-        Json.printPretty(report, terminal.out());
+        Map<String, @Nullable Object> fields = new LinkedHashMap<>(Json.fields(report));
+        fields.put("changedSinceBackup", RollbackFindings.changed(connection.fs()));
+        Json.printPretty(fields, terminal.out());
       } else {
         report.volumes().forEach(loss -> print(loss, terminal.out()));
         print(report, terminal.out());

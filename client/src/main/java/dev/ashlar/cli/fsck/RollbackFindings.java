@@ -6,11 +6,14 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
+import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
@@ -42,12 +45,40 @@ public final class RollbackFindings {
             : "Changes since the backup of "
                 + Instant.ofEpochSecond(state.backupTimeMs() / 1000)
                 + ":");
+    Changed changed = changed(fs);
+    changed.paths.forEach(path ->
+        out.println("  changed or removed, and back as in the backup: " + Terminal.harmless(path)));
+    if (changed.incomplete) {
+      out.println("  and more: the disks record only the first 100,000 changed files");
+    }
     printLostPaths(report, out);
     out.println(
         "  written since, and kept: "
             + report.counts().getOrDefault(Problem.Kind.UNEXPECTED, 0L)
             + " blocks (disks do not record file names)");
     out.println(advice(state));
+  }
+
+  /**
+   * The files and directories of a restored backup that had changed since. Those of directories end
+   * with a slash.
+   */
+  public record Changed(List<String> paths, boolean incomplete) {}
+
+  /** Empty unless a backup was restored and is not accepted yet. */
+  public static Changed changed(AshlarFileSystem fs) throws AshlarException {
+    if (fs.featureLevel() < FeatureLevel.RECOVERY_NOTES) {
+      return new Changed(List.of(), false);
+    }
+    RecoveryReply.Changes changes =
+        fs.admin().recovery(new RecoveryRequest.ListChanges(), RecoveryReply.Changes.class);
+    return new Changed(
+        fs.snapshots().locate(Attr.ROOT, changes.inodes()).values().stream()
+            .map(file ->
+                file.path() + (file.attr().isDirectory() && !file.path().endsWith("/") ? "/" : ""))
+            .sorted()
+            .toList(),
+        changes.incomplete());
   }
 
   private static void printLostPaths(FsckReport report, PrintStream out) {

@@ -255,6 +255,10 @@ public final class MetadataCommand implements CliCommand {
     }
     out.println(
         "Start the masters once all are restored. They stay read-only: run 'ashlar fsck', then 'ashlar metadata accept'.");
+    if (info.featureLevel() < FeatureLevel.RECOVERY_NOTES) {
+      out.println(
+          "Revoke again the certificates, and remove again the S3 keys, that were invalidated after this backup.");
+    }
   }
 
   private static String describe(BackupInfo info) {

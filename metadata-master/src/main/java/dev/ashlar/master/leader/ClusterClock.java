@@ -26,9 +26,6 @@ public final class ClusterClock {
   /** A jump ahead is believed once it has lasted so long. */
   private static final long DOUBT_MS = Duration.ofDays(1).toMillis();
 
-  /** A longer gap between the log's time and the start of a term counts as a jump. */
-  private static final long MAX_GAP_MS = Duration.ofHours(1).toMillis();
-
   /** A server that is silent for so long is no witness. */
   private static final long SILENCE_MS = Duration.ofMinutes(1).toMillis();
 
@@ -44,15 +41,13 @@ public final class ClusterClock {
   private long believedAtMs;
 
   /**
-   * @param logTimeMs the time of the last command before this term; 0 in a new cluster
+   * @param gapMs by how much the time has leapt ahead shortly before this term
    */
-  ClusterClock(LongSupplier nanoTime, LongSupplier wallMs, long logTimeMs) {
+  ClusterClock(LongSupplier nanoTime, LongSupplier wallMs, long gapMs) {
     this.nanoTime = nanoTime;
     this.wallMs = wallMs;
-    long nowMs = wallMs.getAsLong();
     believedAtMs = monotonicMs();
-    believedOriginMs =
-        (logTimeMs != 0 && nowMs - logTimeMs > MAX_GAP_MS ? logTimeMs : nowMs) - believedAtMs;
+    believedOriginMs = wallMs.getAsLong() - gapMs - believedAtMs;
   }
 
   private long monotonicMs() {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.backup.RecoveryNotesService;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.SecurityChecks;
@@ -32,6 +33,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
+import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
@@ -99,6 +101,8 @@ public final class Leader {
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
   private final BackupService backups;
+  private final RecoveryNotesService notes;
+  private final Runnable wakeUp;
   private final LockService locks;
   private final DiskAdmission admission;
   private final ScrubCoordinator scrubs;
@@ -149,7 +153,8 @@ public final class Leader {
     wallMs = world::wallMs;
     metadata.barrier();
     clusterClock =
-        new ClusterClock(clock, wallMs, metadata.reload().cluster().timeNs() / 1_000_000);
+        new ClusterClock(
+            clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
     MasterClocks masterClocks = new MasterClocks(toServers, clusterClock, clock);
     askMasterClocks =
         () ->
@@ -181,6 +186,8 @@ public final class Leader {
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
     health.register(_ -> backups.healthReasons());
+    notes = new RecoveryNotesService(metadata, liveness, toServers, rollback::state);
+    this.wakeUp = wakeUp;
     locks =
         new LockService(
             metadata,
@@ -306,6 +313,15 @@ public final class Leader {
     return locks;
   }
 
+  public RecoveryNotesService notes() {
+    return notes;
+  }
+
+  /** Runs the duties soon, for a change that the disks should learn of at once. */
+  public void wakeUp() {
+    wakeUp.run();
+  }
+
   public BackupService backups() {
     return backups;
   }
@@ -336,6 +352,7 @@ public final class Leader {
         "give up on silent servers",
         () -> dispatcher.failUnlessLive(liveness.freeSlots().keySet()));
     duty("record the history", rollback::run);
+    duty("keep the recovery notes", () -> notes.run(topology));
 
     duty("migrate and reclaim extents", () -> contentMaintenance.run(!rollback.held()));
     if (rollback.held()) {

@@ -46,7 +46,7 @@ public final class EmbeddedMaster implements AutoCloseable {
   public void begin(Replicator replicator, KeyValueStore store, RpcSender toServers) {
     node =
         MasterNode.of(
-            config, identity, replicator, store, EmbeddedMaster::noPeers, toServers, world);
+            config, identity, replicator, store, EmbeddedMaster::noPeers, toServers, world, null);
   }
 
   private static Introduced noPeers(String address, long incarnation) throws AshlarException {

@@ -11,7 +11,9 @@ import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.raft.replication.RatisReplicator;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -25,6 +27,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The components of a master that has started Raft, including the thread that follows its role and
@@ -65,10 +68,11 @@ record MasterNode(
             config.raft(),
             config.credentials());
     RestoredDirectory.install(setup);
+    MetadataState state = new MetadataState();
     RatisReplicator replicator =
         RatisReplicator.start(
             setup,
-            new StateApplier(),
+            new StateApplier(state),
             () -> RecordCodec.encodeTagged(new LogCommand.Tick()),
             fatal);
     boolean done = false;
@@ -83,7 +87,8 @@ record MasterNode(
               replicator.store(),
               others::introduce,
               toServers,
-              RealWorld.INSTANCE);
+              RealWorld.INSTANCE,
+              state.applied());
       done = true;
       return node;
     } catch (IOException e) {
@@ -110,8 +115,9 @@ record MasterNode(
       KeyValueStore store,
       MasterAdministration.PeerClient others,
       RpcSender toServers,
-      World world) {
-    Metadata metadata = new Metadata(replicator, store, world);
+      World world,
+      @Nullable AppliedChanges applied) {
+    Metadata metadata = new Metadata(replicator, store, world, applied);
     return new MasterNode(
         identity,
         replicator,

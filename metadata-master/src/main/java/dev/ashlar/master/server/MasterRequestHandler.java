@@ -27,6 +27,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
@@ -353,6 +354,9 @@ final class MasterRequestHandler implements RpcHandler {
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .whenComplete((reply, failure) -> {
               authorizer.logDenials(r, reply);
+              if (filled instanceof ObjectCommand.RemoveAccessKey) {
+                leader.wakeUp();
+              }
               if (reply instanceof ExtentReply.Relocated moved
                   && moved.bytes() == 0
                   && entry instanceof AccessCommand.Authenticated sender

@@ -57,6 +57,7 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
       case RecoveryRequest.PinBackup b -> leader.backups().pin(b);
       case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
+      case RecoveryRequest.ListChanges _ -> leader.notes().changes();
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
       case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
       case ObjectRequest.Find m when m.reader() != 0 ->

@@ -19,4 +19,8 @@ public sealed interface AccessCommand extends LogCommand.Access {
   /** Revokes the certificates that were issued for a name until a time. */
   @Tag(2001)
   record Revoke(String name, long issuedUntilMs) implements AccessCommand {}
+
+  /** Removes an S3 key that came back with a backup. */
+  @Tag(4191)
+  record RemoveRestoredKey(String id) implements AccessCommand {}
 }

@@ -15,6 +15,7 @@ import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.master.state.object.ObjectCommands;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.Delegations;
@@ -38,16 +39,19 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
  * The replicated state machine, which applies one log command at a time to the store. It is
- * deterministic: the same log produces the same store, byte for byte. It keeps no state between
- * calls and is used only by the apply thread.
+ * deterministic: the same log produces the same store, byte for byte. No call depends on an earlier
+ * one except through the store. It is used only by the apply thread.
  */
 public final class MetadataState {
   private final int budget;
+  private final AppliedChanges applied = new AppliedChanges();
 
   public MetadataState() {
     this(Changes.ENTRY_BUDGET);
@@ -56,6 +60,10 @@ public final class MetadataState {
   /** All masters of a cluster must have the same {@link Changes#budget}. Tests use a small one. */
   public MetadataState(int budget) {
     this.budget = budget;
+  }
+
+  public AppliedChanges applied() {
+    return applied;
   }
 
   /**
@@ -69,21 +77,28 @@ public final class MetadataState {
    *     committed and the process must stop
    */
   public Message apply(WriteTxn txn, LogCommand command, long timeNs) {
+    List<Changes> attempts = new ArrayList<>(2);
     Supplier<Changes> begin =
         () -> {
           Changes changes = begin(txn, timeNs);
+          attempts.add(changes);
           changes.owner(Continuations.ownerOf(command));
           if (command instanceof AccessCommand.Authenticated a) {
             changes.caller(a.caller(), a.role());
           }
           return changes;
         };
-    return switch (command) {
-      case ClientCommand c -> Sessions.apply(new Tables(txn), c, null, begin);
-      case AccessCommand.Authenticated a ->
-          Sessions.apply(new Tables(txn), a.command(), a.caller(), begin);
-      default -> decide(begin, changes -> applyLeaderCommand(changes, command));
-    };
+    Message reply =
+        switch (command) {
+          case ClientCommand c -> Sessions.apply(new Tables(txn), c, null, begin);
+          case AccessCommand.Authenticated a ->
+              Sessions.apply(new Tables(txn), a.command(), a.caller(), begin);
+          default -> decide(begin, changes -> applyLeaderCommand(changes, command));
+        };
+    if (!attempts.isEmpty()) {
+      applied.record(attempts.getLast());
+    }
+    return reply;
   }
 
   /** Starts the changes of one command. */
@@ -215,6 +230,7 @@ public final class MetadataState {
       case AccessCommand.Revoke m -> {
         return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());
       }
+      case AccessCommand.RemoveRestoredKey m -> AccessKeyTable.remove(c, m.id());
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);

@@ -14,14 +14,14 @@ class ClusterClockTest {
   private long trueMs = 20_000 * DAY;
   private long errorMs;
 
-  private ClusterClock lead(long logTimeMs) {
+  private ClusterClock lead(long gapMs) {
     return new ClusterClock(
-        () -> (trueMs - 20_005 * DAY) * 1_000_000, () -> trueMs + errorMs, logTimeMs);
+        () -> (trueMs - 20_005 * DAY) * 1_000_000, () -> trueMs + errorMs, gapMs);
   }
 
   @Test
   void jumpAheadIsBelievedOnlyAfterADay() {
-    ClusterClock clock = lead(trueMs);
+    ClusterClock clock = lead(0);
     errorMs = 200 * DAY;
     trueMs += DAY;
     clock.record("a", "same host", trueMs + errorMs);
@@ -35,7 +35,7 @@ class ClusterClockTest {
   @Test
   void termThatStartsFarAfterTheLogContinuesItsTime() {
     errorMs = 200 * DAY;
-    ClusterClock clock = lead(trueMs);
+    ClusterClock clock = lead(errorMs);
     trueMs += 5_000;
     assertEquals(trueMs, clock.trustedMs());
   }
@@ -43,7 +43,7 @@ class ClusterClockTest {
   @Test
   void otherHostsOutvoteTheLeaderForGood() {
     errorMs = 200 * DAY;
-    ClusterClock clock = lead(trueMs + errorMs);
+    ClusterClock clock = lead(0);
     List.of("a1", "a2", "a3").forEach(server -> clock.record(server, "a", trueMs + errorMs));
     List.of("b", "c").forEach(server -> clock.record(server, server, trueMs));
     assertEquals(trueMs, clock.trustedMs());
@@ -52,7 +52,7 @@ class ClusterClockTest {
 
   @Test
   void oneWrongHostIsNamedAndChangesNoTime() {
-    ClusterClock clock = lead(trueMs);
+    ClusterClock clock = lead(0);
     clock.record("a", "a", trueMs - 2_000);
     clock.record("b", "b", trueMs + 2_000);
     clock.record("chunk server c", "c", DAY);

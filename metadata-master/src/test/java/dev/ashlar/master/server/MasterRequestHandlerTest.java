@@ -85,7 +85,8 @@ final class MasterRequestHandlerTest {
                   throw new AshlarException(ErrorCode.UNAVAILABLE, "there is no other");
                 },
                 new NoChunkServers(),
-                RealWorld.INSTANCE)) {
+                RealWorld.INSTANCE,
+                null)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);
       MasterRequestHandler front =
           new MasterRequestHandler(config, pools, new IdentityService(identity), () -> node);

@@ -18,6 +18,7 @@ class ClockRecoveryTest {
       w.nowNs += error.toNanos();
       long expected = recovers ? trueNs : w.nowNs;
       w.mkdir(Attr.ROOT, "during");
+      assertEquals(error.toHours() > 1 ? error.toNanos() : 0, w.state.applied().gapNs());
       w.nowNs = trueNs;
       long after = w.mkdir(Attr.ROOT, "after");
       assertEquals(expected, w.query(q -> q.attr(after)).modifiedNs());

@@ -163,6 +163,7 @@ public final class RoleTable {
         JournalRequest.ListJournals.class,
         RecoveryRequest.GetState.class,
         RecoveryRequest.GetProtection.class,
+        RecoveryRequest.ListChanges.class,
         ChunkRequest.ListBlocks.class);
     require(
         Privilege.WRITE_ALL,
@@ -197,6 +198,8 @@ public final class RoleTable {
         Privilege.MASTER,
         MasterRequest.Introduce.class,
         MasterRequest.Join.class,
+        ManifestRequest.ReadNotes.class,
+        ManifestRequest.WriteNotes.class,
         ReplicaRequest.FenceJournal.class,
         ReplicaRequest.DeleteJournal.class);
     require(

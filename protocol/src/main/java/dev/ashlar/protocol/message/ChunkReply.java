@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.internal.RecoveryNotes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -69,4 +70,7 @@ public sealed interface ChunkReply extends Message {
    */
   @Tag(3170)
   record Manifest(@Nullable BackupManifest manifest) implements ChunkReply {}
+
+  @Tag(4195)
+  record Notes(@Nullable RecoveryNotes notes) implements ChunkReply {}
 }

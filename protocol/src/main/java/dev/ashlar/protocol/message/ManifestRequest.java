@@ -1,9 +1,13 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.RecoveryNotes;
 import org.jspecify.annotations.NullMarked;
 
-/** Requests about the {@link BackupManifest} of one disk. They need no token, and so no master. */
+/**
+ * Requests about the {@link BackupManifest} and the recovery notes of one disk. They need no token,
+ * and so no master.
+ */
 @NullMarked
 public sealed interface ManifestRequest extends ChunkRequest.Backup {
   long disk();
@@ -20,4 +24,12 @@ public sealed interface ManifestRequest extends ChunkRequest.Backup {
   @Tag(3122)
   record ReadBackupBlock(long disk, BlockKey block, long offset, int length)
       implements ManifestRequest {}
+
+  /** Answered by {@link ChunkReply.Notes}. */
+  @Tag(4193)
+  record ReadNotes(long disk) implements ManifestRequest {}
+
+  /** Replaces the notes durably. Answered by an empty {@link ChunkReply.Notes}. */
+  @Tag(4194)
+  record WriteNotes(long disk, RecoveryNotes notes) implements ManifestRequest {}
 }

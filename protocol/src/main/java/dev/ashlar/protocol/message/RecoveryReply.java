@@ -13,6 +13,15 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
   @Tag(1450)
   record State(String holdReason, boolean retaining, long backupTimeMs) implements RecoveryReply {}
 
+  /**
+   * The inodes that the lost masters changed after the restored backup, as far as the disks know.
+   * Empty once that backup is accepted.
+   *
+   * @param incomplete whether there were more than the disks record
+   */
+  @Tag(4197)
+  record Changes(long[] inodes, boolean incomplete) implements RecoveryReply {}
+
   /** Rows of the metadata store in key order. */
   @Tag(1451)
   record BackupPage(BackupInfo info, long page, List<Row> rows, boolean last)

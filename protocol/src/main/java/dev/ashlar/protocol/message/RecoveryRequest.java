@@ -53,4 +53,8 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   /** Answered by {@link RecoveryReply.Protection}. */
   @Tag(3112)
   record GetProtection() implements RecoveryRequest {}
+
+  /** Answered by {@link RecoveryReply.Changes}. */
+  @Tag(4196)
+  record ListChanges() implements RecoveryRequest {}
 }

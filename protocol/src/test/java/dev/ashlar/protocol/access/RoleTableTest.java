@@ -51,7 +51,7 @@ class RoleTableTest {
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJournals GetProtection ListFrozenNarrowChunks Find ListObjects
+      GetState ListBlocks GetActivity ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
       """;
 
   private static final String OBJECTS = "ReportJob PutDirectory Remove Verify ";
@@ -86,7 +86,12 @@ class RoleTableTest {
   void servers() {
     assertAllows(
         PeerIdentity.of("m", IdentityRole.MASTER),
-        READ + WRITE + SCAN + OBJECTS + "Introduce Join FenceJournal DeleteJournal" + BACKUP);
+        READ
+            + WRITE
+            + SCAN
+            + OBJECTS
+            + "Introduce Join ReadNotes WriteNotes FenceJournal DeleteJournal"
+            + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic");

@@ -42,7 +42,8 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * disk.identity   text: format, disk, cluster, crc (CRC32C of the lines before it, hex)
  * masters.stamp   text: the masters' stamp in hex, a space, CRC32C of that hex text
- * metadata.manifest where the backups of the metadata are; see ManifestFile
+ * metadata.manifest where the backups of the metadata are; see RecordFile
+ * metadata.notes  what has changed since those backups
  * lock            locked while in use
  * log/            segment files
  * index/          LMDB files, and a marker: the boot id of the writer, or "synced"

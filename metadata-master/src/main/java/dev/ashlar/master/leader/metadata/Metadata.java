@@ -3,6 +3,7 @@ package dev.ashlar.master.leader.metadata;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
 import dev.ashlar.master.state.Footprint;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -42,6 +44,7 @@ public final class Metadata {
   private final Replicator replicator;
   private final KeyValueStore store;
   private final World world;
+  private final @Nullable AppliedChanges applied;
   private final AtomicLong changes = new AtomicLong();
   private final LongPolls longPolls;
   private final ContinuationDriver continuations;
@@ -50,6 +53,12 @@ public final class Metadata {
   private record CachedTopology(Topology topology, long atNs) {}
 
   public Metadata(Replicator replicator, KeyValueStore store, World world) {
+    this(replicator, store, world, null);
+  }
+
+  public Metadata(
+      Replicator replicator, KeyValueStore store, World world, @Nullable AppliedChanges applied) {
+    this.applied = applied;
     this.world = world;
     this.replicator = replicator;
     this.store = store;
@@ -60,6 +69,11 @@ public final class Metadata {
 
   public World world() {
     return world;
+  }
+
+  /** Empty for an embedded master, whose state machine belongs to its caller. */
+  public Optional<AppliedChanges> applied() {
+    return Optional.ofNullable(applied);
   }
 
   public LongPolls longPolls() {

@@ -11,6 +11,8 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.security.SignatureV4;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -49,7 +51,7 @@ public final class AccessKeyTable {
     c.put(Table.ACCESS_KEYS.key(key.id()), new Row(key, m.secret()));
   }
 
-  static void remove(Changes c, String id) {
+  public static void remove(Changes c, String id) {
     c.delete(Table.ACCESS_KEYS.key(existing(c, id).key.id()));
   }
 
@@ -57,6 +59,10 @@ public final class AccessKeyTable {
     return t.all(Row.class, Table.ACCESS_KEYS.key()).stream()
         .map(found -> found.row().key)
         .toList();
+  }
+
+  public static Set<String> ids(Tables t) {
+    return list(t).stream().map(AccessKey::id).collect(Collectors.toSet());
   }
 
   public static ObjectReply.Verified verify(Tables t, ObjectRequest.Verify m) {

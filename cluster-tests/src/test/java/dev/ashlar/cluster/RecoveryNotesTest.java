@@ -1,0 +1,117 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.cli.fsck.RollbackFindings;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.internal.RecoveryNotes;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.SecurityReply;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The facts that survive the loss of all masters although they are in no backup. */
+class RecoveryNotesTest {
+  @TempDir Path dir;
+
+  private void awaitNotes(Predicate<RecoveryNotes> test) {
+    InProcessCluster.await(
+        "three disks to have the notes",
+        () -> {
+          int copies = 0;
+          try (Stream<Path> files = Files.walk(dir)) {
+            for (Path file : files.filter(path -> path.endsWith("metadata.notes")).toList()) {
+              ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).position(Integer.BYTES);
+              copies += test.test(RecordCodec.decode(RecoveryNotes.class, bytes)) ? 1 : 0;
+            }
+          }
+          return copies == 3;
+        });
+  }
+
+  @Test
+  void restoredBackupKeepsLaterInvalidationsAndNamesTheChangedFiles() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
+      cluster.secure();
+      cluster.start();
+      String credentials = "--credentials=" + dir.resolve("credentials-admin");
+      Path backup = dir.resolve("backup");
+      try (AshlarFileSystem fs = cluster.connect()) {
+        for (String name : List.of("same", "deleted", "replaced")) {
+          FixtureFiles.put(fs, name, FixtureFiles.bytes(1, 100), "");
+        }
+        fs.accessKeys().create("kept", List.of(), false);
+        String leaked = fs.accessKeys().create("leaked", List.of(), false).key().id();
+        cluster.run("metadata", "backup", backup.toString(), credentials).mustSucceed();
+        fs.unlink(Attr.ROOT, "deleted");
+        FixtureFiles.put(fs, "replaced", FixtureFiles.bytes(2, 100), "");
+        fs.accessKeys().remove(leaked);
+        awaitNotes(notes -> notes.removedKeys().equals(List.of(leaked)));
+      }
+      cluster.stopMasters(); // the next leader must carry the notes on
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        fs.admin().revoke("laptop");
+        awaitNotes(notes -> notes.revocations().size() == 1);
+      }
+      cluster.stopMasters();
+      LocalCluster.deleteTree(dir.resolve("masters"));
+      cluster.stopServer(1);
+      Shell.ashlar(
+              VolumeRig.LIMIT,
+              "metadata",
+              "restore",
+              backup.toString(),
+              "--dir=" + cluster.masterDir(1))
+          .mustSucceed();
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        InProcessCluster.await(
+            "the key and the name to be invalid again",
+            () ->
+                fs.accessKeys().list().stream()
+                        .map(AccessKey::name)
+                        .toList()
+                        .equals(List.of("kept"))
+                    && fs.admin().revocations().size() == 1);
+        assertEquals(
+            List.of("/", "/deleted", "/replaced"),
+            RollbackFindings.changed(fs).paths().stream()
+                .filter(path -> !path.startsWith("/.volumes"))
+                .toList());
+      }
+      String report = cluster.run("fsck", credentials).out();
+      assertTrue(report.contains("back as in the backup: /replaced"), report);
+    }
+  }
+
+  @Test
+  void readsTheFormatOfLevel5() throws IOException {
+    RecoveryNotes notes =
+        new RecoveryNotes(
+            7,
+            List.of(new SecurityReply.Revocation("laptop", 1_000)),
+            List.of("AK1"),
+            List.of("AK2"),
+            List.of(new RecoveryNotes.Change(9, 2_000)),
+            3_000);
+
+    assertEquals(
+        notes,
+        RecordCodec.decode(
+            RecoveryNotes.class,
+            HexFormat.of()
+                .parseHex("1d0e0109066c6170746f70d00f0103414b310103414b32010312a01ff02e")));
+  }
+}

@@ -1,0 +1,225 @@
+package dev.ashlar.master.backup;
+
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.AppliedChanges;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.access.RevocationTable;
+import dev.ashlar.master.state.object.AccessKeyTable;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.RecoveryNotes;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ManifestRequest;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.rpc.RpcSender;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the {@link RecoveryNotes} on a few disks during one term, and applies them to restored
+ * metadata. It reads a disk's notes before it replaces them, and replaces none while the cluster is
+ * read-only. Thread-safe.
+ */
+@NullMarked
+public final class RecoveryNotesService {
+  private static final Logger LOG = LoggerFactory.getLogger(RecoveryNotesService.class);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final int MIN_COPIES = 3;
+  private static final int MAX_COPIES = 5;
+  private static final int MAX_REQUESTS = 64;
+
+  /** A disk spends at most a tenth of its time on long notes, or on failures. */
+  private static final int PAUSE_FACTOR = 10;
+
+  private static final class Copy {
+    boolean read;
+    boolean busy;
+    long version;
+    long notBeforeNs;
+  }
+
+  private final Metadata metadata;
+  private final ClusterView view;
+  private final RpcSender sender;
+  private final Supplier<RecoveryReply.State> recovery;
+  private final NoteKeeper keeper = new NoteKeeper();
+  private final Map<Long, Copy> copies = new HashMap<>();
+  private CompletableFuture<?> proposals = CompletableFuture.completedFuture(null);
+  private long appliedVersion;
+  private int requests;
+
+  public RecoveryNotesService(
+      Metadata metadata,
+      ClusterView view,
+      RpcSender sender,
+      Supplier<RecoveryReply.State> recovery) {
+    this.metadata = metadata;
+    this.view = view;
+    this.sender = sender;
+    this.recovery = recovery;
+  }
+
+  public synchronized void run(Topology topology) {
+    AppliedChanges applied = metadata.applied().orElse(null);
+    if (applied == null || metadata.level() < FeatureLevel.RECOVERY_NOTES) {
+      return;
+    }
+    RecoveryReply.State state = recovery.get();
+    boolean held = !state.holdReason().isEmpty();
+    AppliedChanges.Batch batch = applied.take();
+    if (!held) {
+      metadata.read(txn -> {
+        keeper.update(new Tables(txn), batch);
+        return true;
+      });
+    }
+    if (state.retaining()) {
+      invalidateAgain();
+    } else if (keeper.version() == 0) {
+      return;
+    }
+    long cluster = topology.cluster().cluster();
+    List<Long> disks =
+        topology.disks().keySet().stream()
+            .filter(
+                disk -> view.disk(disk).health().readable() && !view.disk(disk).address().isEmpty())
+            .toList();
+    copies.keySet().retainAll(topology.disks().keySet());
+    for (long disk : disks) {
+      Copy copy = copies.computeIfAbsent(disk, _ -> new Copy());
+      if (!copy.read) {
+        send(
+            copy,
+            disk,
+            () -> new ManifestRequest.ReadNotes(disk),
+            stored -> {
+              copy.read = true;
+              if (stored != null && stored.cluster() == cluster) {
+                keeper.merge(stored, recovery.get().retaining());
+              }
+            });
+      }
+    }
+    long version = keeper.version();
+    for (long disk : held ? List.<Long>of() : choose(topology, disks)) {
+      Copy copy = copies.computeIfAbsent(disk, _ -> new Copy());
+      if (copy.read && copy.version != version) {
+        send(
+            copy,
+            disk,
+            () -> new ManifestRequest.WriteNotes(disk, keeper.notes(cluster)),
+            _ -> copy.version = version);
+      }
+    }
+  }
+
+  /** One disk in each of the first failure domains, and others if those are few. */
+  private static List<Long> choose(Topology topology, List<Long> disks) {
+    Set<String> domains = new HashSet<>();
+    List<Long> spread = disks.stream().filter(disk -> domains.add(topology.domain(disk))).toList();
+    return Stream.concat(spread.stream(), disks.stream())
+        .distinct()
+        .limit(Math.clamp(spread.size(), MIN_COPIES, MAX_COPIES))
+        .toList();
+  }
+
+  private void send(
+      Copy copy,
+      long disk,
+      Supplier<ManifestRequest> request,
+      Consumer<@Nullable RecoveryNotes> onSuccess) {
+    long startNs = metadata.world().nanoTime();
+    if (copy.busy
+        || requests == MAX_REQUESTS
+        || (copy.notBeforeNs != 0 && startNs - copy.notBeforeNs < 0)) {
+      return;
+    }
+    copy.busy = true;
+    requests++;
+    var _ =
+        sender
+            .send(view.disk(disk).address(), request.get(), null, TIMEOUT)
+            .whenComplete((reply, failure) -> {
+              try (reply) {
+                synchronized (this) {
+                  copy.busy = false;
+                  requests--;
+                  copy.notBeforeNs =
+                      startNs
+                          + (failure == null
+                              ? PAUSE_FACTOR * (metadata.world().nanoTime() - startNs)
+                              : TIMEOUT.toNanos());
+                  if (failure != null) {
+                    LOG.debug(
+                        "Cannot use the recovery notes of disk {}, will retry: {}",
+                        disk,
+                        failure.toString());
+                  } else if (reply.message() instanceof ChunkReply.Notes m) {
+                    onSuccess.accept(m.notes());
+                  }
+                }
+              }
+            });
+  }
+
+  /** Proposes some of the revocations and key removals that the metadata lacks. */
+  private void invalidateAgain() {
+    if (!proposals.isDone() || appliedVersion == keeper.version()) {
+      return;
+    }
+    List<LogCommand> missing = new ArrayList<>();
+    Map<String, Long> known = new HashMap<>();
+    metadata
+        .read(txn -> RevocationTable.list(new Tables(txn), 0))
+        .entries()
+        .forEach(entry -> known.put(entry.name(), entry.issuedUntilMs()));
+    keeper.revocations.forEach((name, untilMs) -> {
+      if (known.getOrDefault(name, 0L) < untilMs) {
+        missing.add(new AccessCommand.Revoke(name, untilMs));
+      }
+    });
+    metadata.read(txn -> AccessKeyTable.ids(new Tables(txn))).stream()
+        .filter(keeper.removedKeys::contains)
+        .forEach(id -> missing.add(new AccessCommand.RemoveRestoredKey(id)));
+    if (missing.isEmpty()) {
+      appliedVersion = keeper.version();
+    }
+    proposals =
+        CompletableFuture.allOf(
+            missing.stream()
+                .limit(MAX_REQUESTS)
+                .map(metadata::propose)
+                .toArray(CompletableFuture<?>[]::new));
+  }
+
+  public synchronized RecoveryReply.Changes changes() throws AshlarException {
+    RecoveryReply.State state = recovery.get();
+    if (state.holdReason().isEmpty() || state.backupTimeMs() == 0) {
+      return new RecoveryReply.Changes(new long[0], false);
+    }
+    run(metadata.topology());
+    if (copies.values().stream().anyMatch(copy -> copy.busy && copy.notBeforeNs == 0)) {
+      throw new AshlarException(
+          ErrorCode.RETRY, "The leader is reading the recovery notes of the disks");
+    }
+    return keeper.changesSince(state.backupTimeMs());
+  }
+}

@@ -1,0 +1,27 @@
+package dev.ashlar.protocol.internal;
+
+import dev.ashlar.protocol.message.SecurityReply;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The facts that a metadata backup lacks and that must outlive the masters. A few disks keep a
+ * copy. Fields may only be appended.
+ *
+ * @param keys the ids of the present S3 keys, so that the next leader notices a removal
+ * @param changes the inodes of pinned backups that have changed since
+ * @param omittedMs the time of the last change that did not fit into the list, or 0
+ */
+@NullMarked
+public record RecoveryNotes(
+    long cluster,
+    List<SecurityReply.Revocation> revocations,
+    List<String> keys,
+    List<String> removedKeys,
+    List<Change> changes,
+    long omittedMs) {
+  /**
+   * @param timeMs of a change after the newest backup that the inode has changed since
+   */
+  public record Change(long inode, long timeMs) {}
+}
