@@ -28,6 +28,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator.Member;
@@ -374,18 +375,7 @@ public final class Leader {
   }
 
   private boolean isShortOfSpace(Topology topology) {
-    MasterReply.Space space = topology.space(liveness);
-    return space.usableFreeBytes() < space.usableBytes() / 20 && hasFullDisk(topology);
-  }
-
-  /** Absent disks have no usable space either, but giving up data does not bring them back. */
-  private boolean hasFullDisk(Topology topology) {
-    return liveness.awaitedServers().isEmpty()
-        && topology.disks().keySet().stream()
-            .map(SpaceReserve.excludedFrom(liveness)::disk)
-            .anyMatch(disk ->
-                disk.health().readable()
-                    && (!disk.writable() || disk.freeBytes() < disk.capacityBytes() / 10));
+    return new SpacePressure(topology, liveness).isShort();
   }
 
   /** Extends leases and heartbeat deadlines by the time for which this process was paused. */
@@ -486,7 +476,7 @@ public final class Leader {
       return withPlacement(command, acceptsNarrow);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.NO_SPACE
-          && hasFullDisk(metadata.topology())
+          && new SpacePressure(metadata.topology(), liveness).explainsRefusal()
           && backups.canFreeSpace()) {
         throw new AshlarException(
             ErrorCode.RETRY, "The space that backups have pinned is being freed", e);

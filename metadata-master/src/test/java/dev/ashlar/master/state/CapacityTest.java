@@ -6,10 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterReply;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -52,6 +54,37 @@ final class CapacityTest {
     assertEquals(
         chunks * c.world.policy.chunkBytes(), after.usableBytes() - after.usableFreeBytes());
     assertTrue(after.usableFreeBytes() < promised / 20, after::toString);
+  }
+
+  /** The free MiB of three disks of 10,000; -1 is an absent disk. */
+  @ParameterizedTest
+  @CsvSource({
+    "-1, -1, -1, false",
+    "900, -1, -1, false",
+    "900, 9000, -1, false",
+    "900, 900, 900, false",
+    "0, 0, -1, true",
+    "0, 0, 0, true"
+  })
+  void absentDisksNeverJustifyGivingUpData(long a, long b, long c, boolean full)
+      throws AshlarException {
+    PlannedCluster cluster = new PlannedCluster("rs-2-1");
+    List.of("a", "b", "c").forEach(host -> cluster.addDisks(host, "", 1, 10_000 * MIB));
+    cluster.settle();
+    cluster.write(1);
+    Topology topology = cluster.topology();
+    List<Long> disks = List.copyOf(topology.disks().keySet());
+    SpacePressure pressure =
+        new SpacePressure(
+            topology,
+            disk -> {
+              long free = List.of(a, b, c).get(disks.indexOf(disk));
+              return free < 0
+                  ? DiskView.UNKNOWN
+                  : new DiskView(Health.UP, "address", 10_000 * MIB, free * MIB);
+            });
+    assertEquals(full, pressure.isShort());
+    assertTrue(pressure.explainsRefusal() == full || c >= 0);
   }
 
   @Test

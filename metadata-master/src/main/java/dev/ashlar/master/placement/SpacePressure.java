@@ -1,0 +1,46 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Decides whether a lack of space justifies giving up data, such as the pin of a backup. Absent
+ * disks offer no space either, but giving up data does not bring them back, so they count as empty.
+ */
+@NullMarked
+public record SpacePressure(Topology topology, ClusterView view) {
+  /** Whether less than 5 % of the space for files is free. */
+  public boolean isShort() {
+    if (!hasNearlyFullDisk()) {
+      return false;
+    }
+    MasterReply.Space space = topology.space(this::assumePresent);
+    return space.usableFreeBytes() < space.usableBytes() / 20;
+  }
+
+  /** Whether full disks are the reason why a write has found no space. */
+  public boolean explainsRefusal() {
+    return topology.disks().keySet().stream().anyMatch(disk -> view.disk(disk).health().isSilent())
+        ? isShort()
+        : hasNearlyFullDisk();
+  }
+
+  private DiskView assumePresent(long id) {
+    DiskView disk = view.disk(id);
+    if (!disk.health().isSilent()) {
+      return disk;
+    }
+    long capacity = Objects.requireNonNull(topology.disks().get(id)).capacityBytes();
+    return new DiskView(Health.UP, "absent", capacity, capacity);
+  }
+
+  private boolean hasNearlyFullDisk() {
+    return topology.disks().keySet().stream()
+        .map(SpaceReserve.excludedFrom(view)::disk)
+        .anyMatch(disk ->
+            disk.health().readable()
+                && (!disk.writable() || disk.freeBytes() < disk.capacityBytes() / 10));
+  }
+}
