@@ -50,7 +50,8 @@ public sealed interface Change {
   /**
    * The first record.
    *
-   * @param base the name of the snapshot that the receiver must have; empty for a full stream
+   * @param base the name of the snapshot that the receiver must have, with that of its volume if it
+   *     is the origin of a clone; empty for a full stream
    * @param volumeBytes the size of a volume; 0 for a directory
    */
   @Tag(1)

@@ -1,14 +1,19 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
@@ -74,6 +79,43 @@ public record DirectoryReplica(
   }
 
   @Override
+  public @Nullable Protector protector() throws AshlarException {
+    return fs.featureLevel() < FeatureLevel.SNAPSHOT_LOCKS ? null : new Protections();
+  }
+
+  private final class Protections implements Protector {
+    @Override
+    public Map<String, TreeReply.Protection> protections() throws AshlarException {
+      return fs.snapshots().protections(directory());
+    }
+
+    @Override
+    public void hold(Point snapshot, String holder, String note) throws AshlarException {
+      fs.snapshots().hold(directory(), snapshot.name(), holder, note);
+    }
+
+    @Override
+    public void release(Point snapshot, String holder) throws AshlarException {
+      var _ = fs.snapshots().release(directory(), snapshot.name(), holder);
+    }
+
+    @Override
+    public void lock(Point snapshot, Duration term) throws AshlarException {
+      fs.snapshots().lock(directory(), snapshot.name(), term);
+    }
+
+    @Override
+    public void checkLockTerm(Duration term) throws AshlarException {
+      fs.snapshots().checkLockTerm(term);
+    }
+
+    @Override
+    public Instant trustedTime() throws AshlarException {
+      return fs.admin().trustedTime();
+    }
+  }
+
+  @Override
   public Change.Header header(@Nullable Point base, Point snapshot) {
     return new Change.Header(
         snapshot.name(),
@@ -85,7 +127,9 @@ public record DirectoryReplica(
 
   @Override
   public void send(@Nullable Point base, Point snapshot, ChangeSink sink) throws IOException {
-    try (TreeSender sender = new TreeSender(fs, world, sink, null)) {
+    try (var _ = holdWhileOpen(base);
+        var _ = holdWhileOpen(snapshot);
+        TreeSender sender = new TreeSender(fs, world, sink, null)) {
       sender.skip(ClusterDirectories::isUpload);
       sender.sendTree(base == null ? 0 : get(base).root(), get(snapshot).root());
     }
@@ -95,10 +139,16 @@ public record DirectoryReplica(
   public void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
       throws IOException {
     DirectoryReplica copy = (DirectoryReplica) other;
-    try (TreeSender sender = new TreeSender(fs, world, sink, null)) {
+    try (var _ = copy.holdWhileOpen(base);
+        var _ = holdWhileOpen(snapshot);
+        TreeSender sender = new TreeSender(fs, world, sink, null)) {
       sender.skip(ClusterDirectories::isUpload);
       sender.sendComparison(copy.fs, copy.get(base).root(), get(snapshot).root());
     }
+  }
+
+  private Snapshots.Hold holdWhileOpen(@Nullable Point snapshot) throws AshlarException {
+    return snapshot == null ? () -> {} : fs.snapshots().holdWhileOpen(directory(), snapshot.name());
   }
 
   @Override

@@ -1,9 +1,14 @@
 package dev.ashlar.replication;
 
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
@@ -22,6 +27,28 @@ public interface Replica {
 
     /** Discards the work of a transfer that has failed. A failure to do so becomes a notice. */
     void undo();
+  }
+
+  /** The locks and holds of the snapshots of this side; see {@link Snapshots}. */
+  interface Protector {
+    /** By the names of the snapshots that have any. */
+    Map<String, TreeReply.Protection> protections() throws IOException;
+
+    void hold(Point snapshot, String holder, String note) throws IOException;
+
+    void release(Point snapshot, String holder) throws IOException;
+
+    void lock(Point snapshot, Duration term) throws IOException;
+
+    void checkLockTerm(Duration term) throws IOException;
+
+    /** A time of the cluster that is not ahead. */
+    Instant trustedTime() throws IOException;
+  }
+
+  /** Null if this side has neither locks nor holds, as below feature level 5. */
+  default @Nullable Protector protector() throws IOException {
+    return null;
   }
 
   /** Finds a snapshot by its name. */
@@ -65,6 +92,14 @@ public interface Replica {
   default void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
       throws IOException {
     throw new AshlarException(ErrorCode.INVALID, "These two sides cannot be compared");
+  }
+
+  /**
+   * If this side is a clone, a snapshot of its origin that the cluster of the other side has too.
+   * It can be the base of the first transfer.
+   */
+  default @Nullable Point sharedOrigin(Replica other) throws IOException {
+    return null;
   }
 
   /** Whether this side has content that a full transfer would have to replace. */

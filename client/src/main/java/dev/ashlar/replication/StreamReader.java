@@ -41,7 +41,8 @@ public final class StreamReader {
     if (!(next() instanceof Change.Header first)
         || !SnapshotNames.isValid(first.name())
         || first.volumeBytes() < 0
-        || !(first.base().isEmpty() || SnapshotNames.isValid(first.base()))) {
+        || !(first.base().isEmpty()
+            || Arrays.stream(first.base().split("@", 2)).allMatch(SnapshotNames::isValid))) {
       throw damaged("it has no valid header");
     }
     header = first;

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
@@ -228,6 +229,52 @@ class TreeReplicationTest {
   }
 
   @Test
+  void forceComparesUnrelatedTreesAndResumes() throws IOException {
+    RandomTree other = new RandomTree(fs, posix, fs.mkdirs(top + "/copy", 0700).inode(), random);
+    other.change(80);
+    for (long root : List.of(tree.root(), other.root())) {
+      put(root, "same", 2_000_000);
+      put(root, "linked", 2_000_000);
+      fs.link(fs.lookup(root, "linked").inode(), root, "link");
+      try (OpenFile file = posix.create(root, "same", 0644, new Owner(0, 0), false)) {
+        file.write(500_000, ByteBuffer.allocate(8).putLong(0, root));
+      }
+      fs.setattr(fs.lookup(root, "same").inode(), AttrChange.NONE.modifiedNs(7));
+    }
+    List<String> replaced = describe("/copy");
+    int[] left = {0};
+    long[] sent = {0};
+    Replicator replicator =
+        new Replicator(
+            RealWorld.INSTANCE,
+            source,
+            copy,
+            "test",
+            2,
+            change -> {
+              sent[0] += change.dataBytes();
+              if (--left[0] == 0) {
+                throw new CancellationException();
+              }
+            });
+    assertEquals(
+        ErrorCode.NOT_EMPTY,
+        assertThrows(AshlarException.class, () -> replicator.round(false, true)).code());
+    assertEquals(List.of(), source.snapshots());
+    assertEquals(List.of(), copy.snapshots());
+
+    left[0] = 1 + random.nextInt(12);
+    assertThrows(CancellationException.class, () -> replicator.round(true, true));
+    replicator.round(false, true);
+    assertEquals(describe("/source"), describe("/copy"));
+    assertTrue(sent[0] < 1_000_000, sent[0] + " bytes");
+    assertEquals(replaced, describe("/copy/.snapshots/" + copy.snapshots().getFirst().name()));
+    tree.change(30);
+    replicator.round(false, true);
+    assertEquals(describe("/source"), describe("/copy"));
+  }
+
+  @Test
   void refusedReceiveChangesNothing() throws IOException {
     Replica.Point base = source.snapshot("a", true);
     byte[] full = encode(changes(null, base));
@@ -258,6 +305,22 @@ class TreeReplicationTest {
     assertThrows(AshlarException.class, () -> receive(Arrays.copyOf(next, next.length - 1), true));
     assertEquals(changed, describe("/copy"));
     assertEquals(snapshots, copy.snapshots());
+    assertTrue(copy.interrupted().isEmpty());
+  }
+
+  @Test
+  void roundThatExceedsTheQuotaOfTheCopyIsUndone() throws IOException {
+    Replicator replicator = new Replicator(RealWorld.INSTANCE, source, copy, "test", 2, _ -> {});
+    Replica.Point base = replicator.round(false, true);
+    List<String> good = describe("/copy");
+    fs.quotas().set(fs.resolve(top + "/copy").attr().inode(), 1_000_000, 0);
+    tree.change(10);
+    put(tree.root(), "large", 2_000_000);
+    assertEquals(
+        ErrorCode.NO_SPACE,
+        assertThrows(AshlarException.class, () -> replicator.round(false, true)).code());
+    assertEquals(good, describe("/copy"));
+    assertEquals(List.of(base), source.snapshots());
     assertTrue(copy.interrupted().isEmpty());
   }
 
@@ -468,7 +531,7 @@ class TreeReplicationTest {
     for (int round = 0; round < 3; round++) {
       assertThrows(AshlarException.class, () -> replicator.round(false, true));
     }
-    assertEquals(2, source.snapshots().size());
+    assertEquals(List.of(base), source.snapshots());
     fs.rename(parent, "copy", parent, "away", false, true);
     assertEquals(base.guid(), replicator.newestCommon().orElseThrow().guid());
   }

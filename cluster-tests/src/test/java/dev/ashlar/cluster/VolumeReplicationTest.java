@@ -242,6 +242,33 @@ class VolumeReplicationTest {
     assertArrayEquals(content(name.toString()), content(copyName.toString()));
   }
 
+  @Test
+  void forceComparesVolumesWithoutACommonSnapshot() throws IOException {
+    Replica.Point origin = source.snapshot("a", true);
+    volumes.cloneSnapshot(VolumeName.parse(name + "@a"), copyName);
+    source.remove(origin);
+    volumes.resize(copyName, SIZE + (1 << 20), false);
+    write(copyName, 30);
+    write(name, 30);
+    byte[] replaced = content(copyName.toString());
+    AtomicLong sent = new AtomicLong();
+    Replicator replicator =
+        new Replicator(
+            RealWorld.INSTANCE,
+            source,
+            copy,
+            "test",
+            2,
+            change -> sent.addAndGet(change.dataBytes()));
+    assertThrows(AshlarException.class, () -> replicator.round(false, true));
+    assertEquals(List.of(), source.snapshots());
+
+    replicator.round(true, true);
+    assertTrue(sent.get() <= 120 * BLOCK, sent + " bytes");
+    assertArrayEquals(content(name.toString()), content(copyName.toString()));
+    assertArrayEquals(replaced, content(copyName + "@" + copy.snapshots().getFirst().name()));
+  }
+
   private boolean isAbandoned() throws IOException {
     return fs.admin().health().reasons().stream()
         .anyMatch(reason ->

@@ -37,6 +37,9 @@ final class Catalog {
   /** The identity of a received snapshot; see {@link VolumeReplica}. */
   static final String GUID = "system.volume.guid";
 
+  /** When a snapshot was received, in nanoseconds of the cluster's time. */
+  static final String RECEIVED_AT = "system.volume.received-at";
+
   /** A size that the current writer is asked to grow the volume to. */
   static final String GROW_TO = "system.volume.grow-to";
 

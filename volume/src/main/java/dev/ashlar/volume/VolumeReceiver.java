@@ -102,21 +102,7 @@ final class VolumeReceiver implements Replica.Receiver {
           target.title()
               + " exists and is another snapshot than the one that is sent; remove it first");
     }
-    VolumeName base =
-        header.base().isEmpty()
-            ? null
-            : snapshots.stream()
-                .filter(point -> point.guid() == header.baseGuid())
-                .findFirst()
-                .map(point -> replica.at(point.name()))
-                .orElseThrow(() ->
-                    new AshlarException(
-                        ErrorCode.CONFLICT,
-                        "The stream has the changes since the snapshot '"
-                            + header.base()
-                            + "', which volume "
-                            + name
-                            + " has not received; send that first, or give --since a snapshot that both sides have"));
+    VolumeName base = header.base().isEmpty() ? null : findBase(snapshots);
     LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOverLog(marker);
     try {
       if (catalog.find(name).isPresent()) {
@@ -137,6 +123,28 @@ final class VolumeReceiver implements Replica.Receiver {
         left.close();
       }
     }
+  }
+
+  /** The base of a clone is a snapshot of its origin, which may have another name here. */
+  private VolumeName findBase(List<Replica.Point> snapshots) throws AshlarException {
+    Optional<VolumeName> base =
+        snapshots.stream()
+            .filter(point -> point.guid() == header.baseGuid())
+            .findFirst()
+            .map(point -> replica.at(point.name()));
+    if (base.isEmpty() && header.base().contains("@")) {
+      base =
+          replica.findAmong(
+              replica.volumes().names(), replica.at(header.base()).snapshot(), header.baseGuid());
+    }
+    return base.orElseThrow(() ->
+        new AshlarException(
+            ErrorCode.CONFLICT,
+            "The stream has the changes since the snapshot '"
+                + header.base()
+                + "', which volume "
+                + name
+                + " has not received; send that first, or give --since a snapshot that both sides have"));
   }
 
   /** A state that some snapshot has is never lost. */
@@ -263,6 +271,9 @@ final class VolumeReceiver implements Replica.Receiver {
   private void finish(AttachedVolume volume) throws AshlarException {
     save(volume, Long.MAX_VALUE);
     catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
+    // The modification time is a client's, and the change time moves when a gateway serves it.
+    catalog.setAttribute(
+        inode, Catalog.RECEIVED_AT, Long.toString(catalog.fs.getattr(inode).changedNs()));
     work = null;
     volume.close();
     try (LeasedLog complete = attacher.leaseNew(name, inode);

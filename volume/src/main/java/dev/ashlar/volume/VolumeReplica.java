@@ -1,9 +1,13 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangeSink;
 import dev.ashlar.replication.OrderedTasks;
@@ -13,9 +17,13 @@ import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.DifferenceFilter;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
@@ -32,8 +40,12 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   /** Smaller than a record may be, because many reads are under way at once. */
   private static final int PIECE_BYTES = 256 << 10;
 
+  /** The base of a clone may be a snapshot of another volume, which then has its whole name. */
   VolumeName at(String snapshot) {
-    return new VolumeName(name.volume(), snapshot);
+    int separator = snapshot.indexOf('@');
+    return new VolumeName(
+        separator < 0 ? name.volume() : snapshot.substring(0, separator),
+        snapshot.substring(separator + 1));
   }
 
   @Override
@@ -64,10 +76,54 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
     long derived =
         new SplittableRandom(cluster + log.inode()).nextLong()
             + (SnapshotIds.isFrozen(log.inode()) ? log.size() : 0);
+    Optional<Long> guid = catalog.attribute(log.inode(), Catalog.GUID).map(Long::parseLong);
+    Optional<String> received =
+        guid.isEmpty() ? Optional.empty() : catalog.attribute(log.inode(), Catalog.RECEIVED_AT);
     return new Point(
-        snapshot,
-        catalog.attribute(log.inode(), Catalog.GUID).map(Long::parseLong).orElse(derived),
-        log.changedNs());
+        snapshot, guid.orElse(derived), received.map(Long::parseLong).orElse(log.modifiedNs()));
+  }
+
+  @Override
+  public @Nullable Point sharedOrigin(Replica other) throws AshlarException {
+    Optional<VolumeName> origin =
+        catalog.attribute(catalog.get(name).inode(), Catalog.ORIGIN).flatMap(VolumeName::tryParse);
+    if (origin.isEmpty()) {
+      return null;
+    }
+    List<Point> candidates = new ArrayList<>();
+    try {
+      for (Point point :
+          new VolumeReplica(volumes, catalog, origin.get().withoutSnapshot(), notices)
+              .snapshots()
+              .reversed()) {
+        candidates.add(
+            point.name().equals(origin.get().snapshot()) ? 0 : candidates.size(),
+            new Point(origin.get().volume() + "@" + point.name(), point.guid(), point.createdNs()));
+      }
+      VolumeReplica copy = (VolumeReplica) other;
+      List<VolumeName> names = copy.volumes.names();
+      for (Point point : candidates) {
+        if (copy.findAmong(names, at(point.name()).snapshot(), point.guid()).isPresent()) {
+          return point;
+        }
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.PERMISSION) { // credentials for one volume see no other
+        throw e;
+      }
+    }
+    return null;
+  }
+
+  /** Finds a snapshot of any volume by its name and identity. */
+  Optional<VolumeName> findAmong(List<VolumeName> names, String snapshot, long guid)
+      throws AshlarException {
+    for (VolumeName each : names) {
+      if (each.snapshot().equals(snapshot) && named(each.toString()).guid() == guid) {
+        return Optional.of(each);
+      }
+    }
+    return Optional.empty();
   }
 
   @Override
@@ -79,6 +135,43 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   @Override
   public void remove(Point snapshot) throws AshlarException {
     volumes.remove(at(snapshot.name()));
+  }
+
+  @Override
+  public @Nullable Protector protector() throws AshlarException {
+    return catalog.fs.featureLevel() < FeatureLevel.SNAPSHOT_LOCKS ? null : new Protections();
+  }
+
+  private final class Protections implements Protector {
+    @Override
+    public Map<String, TreeReply.Protection> protections() throws AshlarException {
+      return volumes.protections(name);
+    }
+
+    @Override
+    public void hold(Point snapshot, String holder, String note) throws AshlarException {
+      volumes.hold(at(snapshot.name()), holder, note);
+    }
+
+    @Override
+    public void release(Point snapshot, String holder) throws AshlarException {
+      var _ = volumes.release(at(snapshot.name()), holder);
+    }
+
+    @Override
+    public void lock(Point snapshot, Duration term) throws AshlarException {
+      volumes.lock(at(snapshot.name()), term);
+    }
+
+    @Override
+    public void checkLockTerm(Duration term) throws AshlarException {
+      catalog.fs.snapshots().checkLockTerm(term);
+    }
+
+    @Override
+    public Instant trustedTime() throws AshlarException {
+      return catalog.fs.admin().trustedTime();
+    }
   }
 
   @Override
@@ -95,8 +188,9 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
 
   @Override
   public void send(@Nullable Point base, Point snapshot, ChangeSink sink) throws IOException {
-    try (VolumeDiff diff =
-            volumes.diff(base == null ? null : at(base.name()), at(snapshot.name()));
+    try (var _ = holdWhileOpen(base);
+        var _ = holdWhileOpen(snapshot);
+        VolumeDiff diff = volumes.diff(base == null ? null : at(base.name()), at(snapshot.name()));
         OrderedTasks tasks = new OrderedTasks(catalog.world)) {
       for (long at = sink.delivered(); at < diff.size(); ) {
         long offset = at;
@@ -117,10 +211,15 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   public void sendDifferences(Replica other, Point base, Point snapshot, ChangeSink sink)
       throws IOException {
     VolumeReplica copy = (VolumeReplica) other;
-    try (VolumeDiff original = copy.volumes.diff(null, copy.at(base.name()))) {
+    try (var _ = copy.holdWhileOpen(base);
+        VolumeDiff original = copy.volumes.diff(null, copy.at(base.name()))) {
       long common = Math.min(original.size(), header(null, snapshot).volumeBytes());
       send(null, snapshot, new DifferenceFilter(sink, original::read, common, ""));
     }
+  }
+
+  private Snapshots.Hold holdWhileOpen(@Nullable Point snapshot) throws AshlarException {
+    return snapshot == null ? () -> {} : volumes.holdWhileOpen(at(snapshot.name()));
   }
 
   @Override

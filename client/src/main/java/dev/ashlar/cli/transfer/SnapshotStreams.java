@@ -46,7 +46,11 @@ public final class SnapshotStreams {
    */
   public static void send(Invocation in, String owner, String name, Side side)
       throws UsageException, IOException {
-    String since = in.has("since") ? SnapshotOperand.sibling(owner, in.text("since", "")) : null;
+    String old = in.text("since", "");
+    boolean ofOtherVolume =
+        !owner.startsWith("/") && old.indexOf('@') > 0 && !old.startsWith(owner + "@");
+    String since =
+        !in.has("since") ? null : ofOtherVolume ? old : SnapshotOperand.sibling(owner, old);
     if (in.terminal().outIsTerminal()) {
       throw new UsageException("A stream is binary: redirect it to a file or a pipe");
     }

@@ -8,6 +8,8 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.LockOptions;
+import dev.ashlar.cli.command.ScheduleOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
@@ -20,11 +22,14 @@ import dev.ashlar.monitor.metrics.ReplicationMetrics;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Replicator;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
@@ -44,7 +49,6 @@ import org.jspecify.annotations.NullMarked;
 public final class ReplicateCommand implements CliCommand {
   private static final Duration RETRY = Duration.ofSeconds(5);
   private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
-  private static final int DEFAULT_KEEP = 2;
 
   @Override
   public String name() {
@@ -67,7 +71,8 @@ public final class ReplicateCommand implements CliCommand {
     Each round takes a snapshot and sends what has changed since the last one that both sides have. Without
     --every there is one round. With it, the command runs until it is stopped, and retries after failures.
     An interrupted transfer resumes. Nothing else may write to the copy; each of its 'replica-' snapshots is
-        complete.
+    complete. The copy stores --keep, --retain, --lock and --with-snapshots, so an option that is left out keeps
+    its earlier value. The job holds its last snapshot on both sides until --end.
     """;
   }
 
@@ -90,17 +95,35 @@ public final class ReplicateCommand implements CliCommand {
         .addOption(ServerArguments.option("every", "TIME", "start a round at this interval"))
         .addOption(
             ServerArguments.option(
-                "keep", "N", "snapshots that the copy keeps (default " + DEFAULT_KEEP + ")"))
+                "keep",
+                "N",
+                "the newest rounds that the copy keeps (default " + JobSettings.DEFAULT_KEEP + ")"))
+        .addOption(
+            ServerArguments.option(
+                "retain",
+                "PERIODS",
+                "older rounds that it keeps, such as 24h,30d,12m, or none (default "
+                    + JobSettings.DEFAULT_RETAIN
+                    + " without --keep)"))
+        .addOption(
+            ServerArguments.option(
+                "lock", "TIME", "lock the copy's history for this long, such as 7d, or none"))
+        .addOption(ServerArguments.flag("with-snapshots", "also send the source's own snapshots"))
+        .addOption(ServerArguments.flag("without-snapshots", "stop sending them"))
         .addOption(
             ServerArguments.flag(
                 "force",
-                "in the first round, undo changes of the copy, after taking a safety snapshot"));
+                "in the first round, replace changes of the copy, after taking a safety snapshot"))
+        .addOption(
+            ServerArguments.flag(
+                "end", "end the job; without --to, the job that writes to DIR or NAME"));
   }
 
   @Override
   public List<String> examples() {
     return List.of(
         "bin/ashlar replicate /projects --to site2:7420 --every 5m",
+        "bin/ashlar replicate /projects --to site2:7420 --every 5m --retain 24h,30d,12m --lock 7d",
         "bin/ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
   }
 
@@ -115,7 +138,14 @@ public final class ReplicateCommand implements CliCommand {
     if (in.has("every") && every.toSeconds() < 1) {
       throw new UsageException("--every must be 1s or longer");
     }
-    int keep = in.integer("keep", DEFAULT_KEEP, 1, TreeCommand.SetSchedule.MAX_KEEP);
+    JobSettings.Options options = jobOptions(in);
+    if (in.has("end") && !in.has("to")) {
+      try (Connection here = Connection.open(in)) {
+        ReplicationJob.end(
+            null, side(in, here.fs(), source, _ -> {}), options.keep(), line -> say(in, line));
+      }
+      return ExitCode.GOOD;
+    }
     ClientConfig remote = remoteConfig(in);
     Credentials credentials =
         in.text("to-credentials", "").isEmpty()
@@ -129,14 +159,75 @@ public final class ReplicateCommand implements CliCommand {
       if (monitor != null) {
         monitor.metrics().add(metrics);
       }
-      Job job = new Job(in, here.fs(), source, there, target, keep, metrics, new AtomicBoolean());
-      if (every.isZero()) {
+      Job job =
+          new Job(in, here.fs(), source, there, target, options, metrics, new AtomicBoolean());
+      if (in.has("end")) {
+        ReplicationJob ended = job.open(_ -> {}, _ -> {});
+        ReplicationJob.end(ended.from(), ended.to(), options.keep(), line -> say(in, line));
+      } else if (every.isZero()) {
         job.round(in.has("force"), true);
       } else {
         job.repeat(every);
       }
     }
     return ExitCode.GOOD;
+  }
+
+  private static JobSettings.Options jobOptions(Invocation in) throws UsageException {
+    for (String option :
+        List.of(
+            "every", "retain", "lock", "with-snapshots", "without-snapshots", "force", "http")) {
+      if (in.has("end") && in.has(option)) {
+        throw new UsageException("--end cannot be combined with --" + option);
+      }
+    }
+    for (String option : List.of("as", "to-credentials")) {
+      if (in.has("end") && in.has(option) && !in.has("to")) {
+        throw new UsageException("--" + option + " needs --to");
+      }
+    }
+    boolean with = in.has("with-snapshots");
+    if (with && in.has("without-snapshots")) {
+      throw new UsageException("Give either --with-snapshots or --without-snapshots");
+    }
+    return new JobSettings.Options(
+        in.has("keep")
+            ? in.integer("keep", 1, in.has("end") ? 0 : 1, TreeCommand.SetSchedule.MAX_KEEP)
+            : null,
+        in.has("retain") ? ScheduleOptions.retention(in) : null,
+        !in.has("lock")
+            ? null
+            : in.text("lock", "").equals("none") ? Duration.ZERO : LockOptions.lock(in),
+        with || in.has("without-snapshots") ? with : null);
+  }
+
+  private static void say(Invocation in, String line) {
+    in.terminal().out().println(line + ".");
+    in.terminal().out().flush();
+  }
+
+  private static ReplicationJob.Side side(
+      Invocation in, AshlarFileSystem fs, String name, Consumer<String> notices)
+      throws AshlarException {
+    Replica replica =
+        in.has("volume")
+            ? new Volumes(
+                    fs,
+                    RealWorld.INSTANCE,
+                    "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
+                    IO_TIMEOUT)
+                .replica(new VolumeName(name, ""), notices)
+            : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
+    ClusterStatus status = fs.admin().status();
+    return new ReplicationJob.Side(
+        replica,
+        HexFormat.of().toHexDigits(Long.hashCode(status.cluster()) + name.hashCode()),
+        name
+            + " at "
+            + status.masters().stream()
+                .map(ClusterStatus.Master::clientAddress)
+                .findFirst()
+                .orElse("?"));
   }
 
   private static String checked(Invocation in, String name) throws UsageException {
@@ -176,7 +267,7 @@ public final class ReplicateCommand implements CliCommand {
       String source,
       AshlarFileSystem there,
       String target,
-      int keep,
+      JobSettings.Options options,
       ReplicationMetrics metrics,
       AtomicBoolean undone) {
     void repeat(Duration every) throws IOException, InterruptedException {
@@ -195,7 +286,8 @@ public final class ReplicateCommand implements CliCommand {
           in.terminal()
               .err()
               .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(e)));
-          Thread.sleep(Collections.min(List.of(every, RETRY)));
+          Thread.sleep(
+              ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, RETRY)));
         }
       }
     }
@@ -212,38 +304,42 @@ public final class ReplicateCommand implements CliCommand {
           .contains(code);
     }
 
-    void round(boolean force, boolean current) throws IOException {
-      long cluster = there.admin().status().cluster();
-      if (cluster == here.admin().status().cluster()
+    ReplicationJob open(Consumer<String> notices, Consumer<Change> progress)
+        throws AshlarException {
+      if (there.admin().status().cluster() == here.admin().status().cluster()
           && (contains(source, target) || contains(target, source))) {
         throw new AshlarException(
             ErrorCode.INVALID,
             "The copy would overlap its source: give another cluster with --to, or another name with --as");
       }
+      return new ReplicationJob(
+          RealWorld.INSTANCE,
+          side(in, here, source, notices),
+          side(
+              in,
+              there,
+              target,
+              notice -> {
+                undone.set(true);
+                notices.accept(notice);
+              }),
+          progress,
+          notices);
+    }
+
+    void round(boolean force, boolean current) throws IOException {
       Replica.Point point;
       long bytes;
       try (Progress progress = Progress.start("replicate", in.terminal())) {
-        Replicator replicator =
-            new Replicator(
-                RealWorld.INSTANCE,
-                replica(here, source, progress::say),
-                replica(
-                    there,
-                    target,
-                    notice -> {
-                      undone.set(true);
-                      progress.say(notice);
-                    }),
-                HexFormat.of().toHexDigits(Long.hashCode(cluster) + target.hashCode()),
-                keep,
+        ReplicationJob job =
+            open(
+                progress::say,
                 change -> {
                   progress.bytes(change.dataBytes());
                   metrics.sent(change.dataBytes());
                 });
-        replicator
-            .newestCommon()
-            .ifPresent(common -> metrics.copied(common.createdNs() / 1_000_000));
-        point = replicator.round(force, current);
+        job.newestCommon().ifPresent(common -> metrics.copied(common.createdNs() / 1_000_000));
+        point = job.round(options, force, current);
         bytes = progress.doneBytes();
       }
       metrics.copied(point.createdNs() / 1_000_000);
@@ -262,17 +358,6 @@ public final class ReplicateCommand implements CliCommand {
 
     private static boolean contains(String outer, String inner) {
       return outer.equals("/") || (inner + "/").startsWith(outer + "/");
-    }
-
-    private Replica replica(AshlarFileSystem fs, String name, Consumer<String> notices) {
-      return in.has("volume")
-          ? new Volumes(
-                  fs,
-                  RealWorld.INSTANCE,
-                  "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
-                  IO_TIMEOUT)
-              .replica(new VolumeName(name, ""), notices)
-          : new DirectoryReplica(fs, RealWorld.INSTANCE, name, notices);
     }
   }
 }

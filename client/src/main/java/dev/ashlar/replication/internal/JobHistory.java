@@ -1,0 +1,170 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.internal.JobNote.Job;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds, locks and removes the snapshots of one job during one round.
+ *
+ * <p>A job owns the snapshots whose names have its id, and holds its base on both sides. The hold
+ * on the copy stores its settings. Nothing on the source decides which rounds the copy keeps.
+ *
+ * <p>After a failover, a job runs against the direction of an earlier one, its <em>reverse</em>. It
+ * releases the reverse's holds, carries its settings until it returns, and lets its history expire
+ * as if its rounds went on. Other jobs that share a side are left alone.
+ */
+final class JobHistory {
+  static final String PREFIX = "replica-";
+  private static final String SCHEDULED_PREFIX = "auto-";
+
+  final JobSettings settings;
+  private final JobSettings earlier;
+  private final ReplicationJob.Side from;
+  private final ReplicationJob.Side to;
+  private final Job job;
+  private final @Nullable Job reverse;
+
+  /** Fails if the copy cannot have these settings. Changes nothing. */
+  JobHistory(
+      ReplicationJob.Side from,
+      ReplicationJob.Side to,
+      SnapshotList source,
+      SnapshotList copy,
+      @Nullable Point base,
+      JobSettings.Options given)
+      throws IOException {
+    this.from = from;
+    this.to = to;
+    List<Point> rounds = copy.named(prefix(to.id()));
+    Job incoming = source.note(JobNote.COPY).map(JobNote::job).orElse(null);
+    Optional<JobNote> reversed =
+        incoming == null ? Optional.empty() : copy.note(JobNote.SOURCE + incoming.id());
+    Optional<JobNote> own = copy.note(JobNote.COPY);
+    earlier =
+        own.map(JobNote::job)
+            .or(() ->
+                copy.note(JobNote.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
+            .map(Job::settings)
+            .orElse(JobSettings.initial(rounds.size(), copy.canProtect() && given.keep() == null));
+    settings = earlier.with(given);
+    if (!copy.canProtect() && !settings.equals(JobSettings.last(settings.keep()))) {
+      FeatureLevel.require(
+          FeatureLevel.STEPWISE,
+          FeatureLevel.SNAPSHOT_LOCKS,
+          "At the copy, each of --retain, --lock and --with-snapshots");
+    }
+    copy.checkLockTerm(settings.lock());
+    job = new Job(to.id(), settings);
+    if (incoming != null) {
+      reverse = reversed.isPresent() ? incoming : null;
+    } else if (base != null && base.name().startsWith(prefix(from.id())) && !rounds.isEmpty()) {
+      reverse = new Job(from.id(), JobSettings.last(1)); // it could not store its settings
+    } else {
+      reverse = own.map(JobNote::reverse).orElse(null);
+    }
+  }
+
+  static String prefix(String id) {
+    return PREFIX + id + "-";
+  }
+
+  /** Makes a snapshot that both sides have the base of the job. */
+  void advance(Point sent) throws IOException {
+    SnapshotList copy = new SnapshotList(to.replica());
+    Point received = Objects.requireNonNullElse(copy.find(sent), sent);
+    boolean scheduled = sent.name().startsWith(SCHEDULED_PREFIX);
+    if (scheduled) {
+      copy.hold(received, JobNote.HISTORY, "");
+    }
+    List<Point> series =
+        scheduled
+            ? copy.heldBy(JobNote.HISTORY)
+            : sent.name().startsWith(PREFIX) ? copy.named(prefix(job.id())) : List.of(received);
+    if (!settings.lock().isZero()
+        && series.stream()
+            .noneMatch(
+                point -> copy.isLocked(point) && settings.isSameLockPeriod(point, received))) {
+      copy.lock(received, settings.lock());
+    }
+    long takenMs = sent.createdNs() / 1_000_000;
+    copy.moveHold(received, JobNote.COPY, new JobNote(job, reverse, takenMs, from.title()));
+    new SnapshotList(from.replica())
+        .moveHold(sent, JobNote.SOURCE + job.id(), new JobNote(job, reverse, takenMs, to.title()));
+  }
+
+  /** Removes what the round that has sent {@code base} makes unnecessary. */
+  void prune(Point base, Consumer<String> notices) throws IOException {
+    SnapshotList source = new SnapshotList(from.replica());
+    SnapshotList copy = new SnapshotList(to.replica());
+    List<Point> rounds = copy.named(prefix(job.id()));
+    Instant now = copy.now();
+    List<Point> expired = expired(copy, job, source, List.of(), now);
+    List<Point> anyway = expired(copy, new Job(job.id(), earlier), source, List.of(), now);
+    long more =
+        expired.stream().filter(point -> !anyway.contains(point) && !copy.isLocked(point)).count();
+    if (more > 0) {
+      notices.accept("The new limits remove " + count(more) + " of the copy");
+    }
+    if (reverse != null) {
+      source.release(JobNote.COPY);
+      copy.release(JobNote.SOURCE + reverse.id());
+      remove(source, expired(source, reverse, copy, rounds, source.now()));
+    }
+    remove(copy, expired);
+    // The bases of the reverse, and snapshots of other jobs with which the copy was seeded.
+    var _ =
+        copy.remove(
+            copy.where(point ->
+                point.name().startsWith(PREFIX)
+                    && !rounds.contains(point)
+                    && (source.has(point)
+                        || (reverse != null && point.name().startsWith(prefix(reverse.id()))))));
+    List<Point> own = source.named(prefix(job.id()));
+    var _ = source.remove(own.subList(0, Math.max(0, own.indexOf(base))));
+  }
+
+  /**
+   * The history of a job that its settings no longer keep. A scheduled snapshot stays at least as
+   * long as the other side has it.
+   *
+   * @param later rounds on the other side that continue this history
+   */
+  private static List<Point> expired(
+      SnapshotList side, Job job, SnapshotList other, List<Point> later, Instant now) {
+    List<Point> rounds = side.named(prefix(job.id()));
+    List<Point> timeline = new ArrayList<>(rounds);
+    if (!later.isEmpty()) {
+      timeline.addAll(later);
+      timeline.sort(Comparator.comparingLong(Point::createdNs));
+    }
+    return Stream.concat(
+            job.settings().expired(timeline, now).stream().filter(rounds::contains),
+            job.settings().expired(side.heldBy(JobNote.HISTORY), now).stream()
+                .filter(point -> !other.has(point)))
+        .toList();
+  }
+
+  private static void remove(SnapshotList side, List<Point> expired) throws IOException {
+    side.release(
+        JobNote.HISTORY,
+        side.heldBy(JobNote.HISTORY).stream()
+            .filter(point -> expired.contains(point) && !side.isLocked(point))
+            .toList());
+    var _ = side.remove(expired);
+  }
+
+  static String count(long snapshots) {
+    return snapshots + (snapshots == 1 ? " snapshot" : " snapshots");
+  }
+}

@@ -1,0 +1,85 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.protocol.internal.Retention;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a job stores in the notes of its holds; see docs/FORMATS.md.
+ *
+ * @param reverse the job in the other direction that this one has replaced, if any
+ * @param takenMs when the source took the snapshot, by its own clock; only for people
+ * @param peer names the other side for people
+ */
+public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer) {
+  /** The holder of a job's base on its copy. */
+  public static final String COPY = "replica-copy";
+
+  /** Followed by the job's id, the holder of its base on its source. */
+  public static final String SOURCE = "replica-to-";
+
+  /** The holder of the scheduled snapshots that a job has sent, and so removes. */
+  static final String HISTORY = "replica-history";
+
+  private static final int MAX_PEER_CHARACTERS = 80;
+  private static final Pattern SYNTAX =
+      Pattern.compile("(\\S+) (\\S+) (-?\\d+) (.*)", Pattern.DOTALL);
+
+  /** A job and its settings. */
+  public record Job(String id, JobSettings settings) {
+    private String text() {
+      return "%s/%s/%s/%s/%s"
+          .formatted(
+              id,
+              settings.keep(),
+              settings.retain(),
+              settings.lock().toSeconds(),
+              settings.withSnapshots());
+    }
+
+    private static Job parse(String text) {
+      String[] fields = text.split("/", -1);
+      if (fields.length < 5 || !fields[1].matches("[1-9]\\d*") || !fields[3].matches("\\d{1,10}")) {
+        throw new IllegalArgumentException(text);
+      }
+      return new Job(
+          fields[0],
+          new JobSettings(
+              Integer.parseInt(fields[1]),
+              Retention.parse(fields[2]),
+              Duration.ofSeconds(Long.parseLong(fields[3])),
+              Boolean.parseBoolean(fields[4])));
+    }
+  }
+
+  String text() {
+    int[] shown = peer.codePoints().limit(MAX_PEER_CHARACTERS).toArray();
+    return job.text()
+        + " "
+        + (reverse == null ? "-" : reverse.text())
+        + " "
+        + takenMs
+        + " "
+        + new String(shown, 0, shown.length);
+  }
+
+  /** Empty for any other text, which a user may have stored under the same holder. */
+  public static Optional<JobNote> parse(String text) {
+    Matcher parts = SYNTAX.matcher(text);
+    try {
+      return parts.matches()
+          ? Optional.of(
+              new JobNote(
+                  Job.parse(parts.group(1)),
+                  parts.group(2).equals("-") ? null : Job.parse(parts.group(2)),
+                  Long.parseLong(parts.group(3)),
+                  parts.group(4)))
+          : Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,246 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.DirectoryQuotas;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.World;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.ChangeSink;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.Restorer;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brings a copy up to date with its source. It keeps no state of its own: the snapshots and holds
+ * on both sides tell where to continue, so any interruption is harmless.
+ *
+ * @param progress receives each record
+ * @param notices receives messages for the user
+ */
+public record ReplicationJob(
+    World world, Side from, Side to, Consumer<Change> progress, Consumer<String> notices) {
+  /**
+   * A directory or volume in a cluster.
+   *
+   * @param id that of the job which writes to this side
+   * @param title names it for people
+   */
+  public record Side(Replica replica, String id, String title) {}
+
+  /** The newest snapshot of the source that the copy has. */
+  public Optional<Point> newestCommon() throws IOException {
+    return newestCommon(new SnapshotList(from.replica), new SnapshotList(to.replica));
+  }
+
+  private static Optional<Point> newestCommon(SnapshotList source, SnapshotList copy) {
+    return source.points.reversed().stream().filter(copy::has).findFirst();
+  }
+
+  /**
+   * Finishes an interrupted transfer, takes a snapshot and transfers that. Returns the snapshot.
+   *
+   * @param force whether to replace changes of the copy, which a safety snapshot then keeps
+   * @param current whether to wait for the queued operations of mounts with write-back
+   */
+  public Point round(JobSettings.Options options, boolean force, boolean current)
+      throws IOException {
+    from.replica.requireComplete();
+    SnapshotList source = new SnapshotList(from.replica);
+    SnapshotList copy = new SnapshotList(to.replica);
+    Point common = newestCommon(source, copy).orElse(null);
+    JobHistory history = new JobHistory(from, to, source, copy, common, options);
+    boolean isNew = copy.points.isEmpty() && !to.replica.hasContent();
+    Point base =
+        resume(source, copy, isNew ? from.replica.sharedOrigin(to.replica) : common, force);
+    // A process that was killed may have received a snapshot without holding or locking it.
+    Point unsettled =
+        base != null
+                && source.has(base)
+                && (!base.equals(common)
+                    || (history.settings.withSnapshots()
+                        && !base.name().startsWith(JobHistory.PREFIX)))
+            ? base
+            : null;
+    Point next = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
+    Point safety = null;
+    try {
+      if (base == null && force && to.replica.hasContent()) {
+        safety = to.replica.snapshot(unusedName(Restorer.SAFETY_PREFIX, source, copy), true);
+        notices.accept(
+            "Comparing the two sides, which have no snapshot in common; the copy's snapshot "
+                + safety.name()
+                + " has its state before");
+      }
+      for (Point point :
+          history.settings.withSnapshots()
+              ? pending(base, next, copy, history.settings)
+              : List.of(next)) {
+        transfer(base == null ? safety : base, base == null && safety != null, point, force);
+        safety = null;
+        if (unsettled != null) {
+          history.advance(unsettled);
+          unsettled = null;
+        }
+        history.advance(point);
+        base = point;
+      }
+    } catch (IOException | RuntimeException e) {
+      withdraw(base, safety, next, e);
+      throw e;
+    }
+    history.prune(next, notices);
+    return next;
+  }
+
+  private String unusedName(String prefix, SnapshotList source, SnapshotList copy) {
+    return SnapshotNames.unused(
+        prefix,
+        world.wallMs(),
+        Stream.concat(source.points.stream(), copy.points.stream()).map(Point::name).toList());
+  }
+
+  /** Finishes an interrupted transfer, if its snapshots still exist. Returns the base after it. */
+  private @Nullable Point resume(
+      SnapshotList source, SnapshotList copy, @Nullable Point common, boolean force)
+      throws IOException {
+    OptionalLong interrupted = to.replica.interrupted();
+    if (interrupted.isEmpty()) {
+      return common;
+    }
+    for (Point point : source.points) {
+      if (interrupted.getAsLong() == transferId(common, point)) {
+        transfer(common, false, point, force);
+        return point;
+      }
+      for (Point safety : common == null ? copy.named(Restorer.SAFETY_PREFIX) : List.<Point>of()) {
+        if (interrupted.getAsLong() == transferId(safety, point)) {
+          transfer(safety, true, point, force);
+          return point;
+        }
+      }
+    }
+    return common;
+  }
+
+  private static long transferId(@Nullable Point base, Point snapshot) {
+    return new Change.Header("", snapshot.guid(), "", base == null ? 0 : base.guid(), 0).transfer();
+  }
+
+  /** The source's own snapshots between the base and this round, and then the round. */
+  private List<Point> pending(
+      @Nullable Point base, Point next, SnapshotList copy, JobSettings settings)
+      throws IOException {
+    List<Point> source = from.replica.snapshots();
+    List<Point> pending = new ArrayList<>();
+    long room =
+        JobSettings.MAX_SNAPSHOTS
+            - settings.maxRounds()
+            - copy.points.size()
+            + copy.named(JobHistory.prefix(to.id)).size();
+    List<Point> since = source.subList(source.indexOf(base) + 1, source.size());
+    for (Point point : since.stream().takeWhile(point -> !point.equals(next)).toList()) {
+      if (point.name().startsWith(JobHistory.PREFIX) || point.name().startsWith("before-")) {
+        continue;
+      }
+      if (copy.points.stream().anyMatch(other -> other.name().equals(point.name()))) {
+        notices.accept("Skipping " + point.name() + ": the copy has another snapshot of that name");
+      } else if (pending.size() >= room) {
+        notices.accept("Skipping " + point.name() + ": the copy has too many snapshots");
+      } else {
+        pending.add(point);
+      }
+    }
+    pending.add(next);
+    return pending;
+  }
+
+  /**
+   * @param compare whether the base is a snapshot that only the copy has
+   */
+  private void transfer(@Nullable Point base, boolean compare, Point snapshot, boolean force)
+      throws IOException {
+    try (Replica.Receiver receiver =
+        to.replica.receive(from.replica.header(base, snapshot), force)) {
+      ChangeSink sink = receiver.observed(progress);
+      try {
+        if (compare && base != null) {
+          from.replica.sendDifferences(to.replica, base, snapshot, sink);
+        } else {
+          from.replica.send(base, snapshot, sink);
+        }
+      } catch (AshlarException e) {
+        if (isRefusal(e)) {
+          receiver.undo();
+        }
+        throw e;
+      }
+    }
+  }
+
+  /** Whether a transfer would fail in the same way again until a user acts. */
+  public static boolean isRefusal(AshlarException failure) {
+    return failure.code() == ErrorCode.NOT_EMPTY || DirectoryQuotas.isExceeded(failure);
+  }
+
+  /** Removes the snapshots of a failed round, unless the copy has them or can resume from them. */
+  private void withdraw(
+      @Nullable Point base, @Nullable Point safety, Point next, Exception failure) {
+    try {
+      OptionalLong interrupted = to.replica.interrupted();
+      List<Point> copy = to.replica.snapshots();
+      if (safety != null && interrupted.isEmpty() && copy.getLast().guid() == safety.guid()) {
+        to.replica.remove(safety);
+      }
+      if (!interrupted.equals(OptionalLong.of(transferId(base == null ? safety : base, next)))
+          && copy.stream().noneMatch(point -> point.guid() == next.guid())) {
+        from.replica.remove(next);
+      }
+    } catch (IOException | RuntimeException e) {
+      failure.addSuppressed(e); // the next complete round removes that of the source
+    }
+  }
+
+  /**
+   * Ends a job: releases its holds, and removes its snapshots from the source.
+   *
+   * @param from null if the source is gone
+   * @param keep the number of rounds that stay on the copy; null for all
+   */
+  public static void end(
+      @Nullable Side from, Side to, @Nullable Integer keep, Consumer<String> notices)
+      throws IOException {
+    SnapshotList source = from == null ? null : new SnapshotList(from.replica);
+    SnapshotList copy = new SnapshotList(to.replica);
+    List<Point> bases = source == null ? List.of() : source.named(JobHistory.prefix(to.id));
+    List<Point> rounds = copy.named(JobHistory.prefix(to.id));
+    if (bases.isEmpty() && rounds.isEmpty() && copy.heldBy(JobNote.COPY).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          "No job writes to " + to.title + ": give the arguments with which it was started");
+    }
+    if (source != null) {
+      source.release(JobNote.SOURCE + to.id);
+      notices.accept(
+          "Removed "
+              + source.remove(bases)
+              + " of the job's "
+              + JobHistory.count(bases.size())
+              + " on the source");
+    }
+    copy.release(JobNote.HISTORY);
+    copy.release(JobNote.COPY);
+    int removed =
+        keep == null ? 0 : copy.remove(rounds.subList(0, Math.max(0, rounds.size() - keep)));
+    notices.accept(
+        "Removed " + removed + " of the job's " + JobHistory.count(rounds.size()) + " on the copy");
+  }
+}

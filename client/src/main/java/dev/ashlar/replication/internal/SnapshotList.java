@@ -1,0 +1,143 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Replica.Point;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The snapshots of one side of a job, with their locks and holds, as they were when it was created.
+ * Below feature level 5, nothing is locked or held.
+ */
+final class SnapshotList {
+  final List<Point> points;
+  private final Replica replica;
+  private final Replica.@Nullable Protector protector;
+  private final Map<Long, Point> byGuid;
+  private final Map<String, TreeReply.Protection> protections;
+
+  SnapshotList(Replica replica) throws IOException {
+    this.replica = replica;
+    points = replica.snapshots();
+    byGuid =
+        points.stream()
+            .collect(Collectors.toMap(Point::guid, Function.identity(), (first, _) -> first));
+    protector = replica.protector();
+    protections = protector == null || points.isEmpty() ? Map.of() : protector.protections();
+  }
+
+  boolean canProtect() {
+    return protector != null;
+  }
+
+  /** The time against which retention counts. */
+  Instant now() throws IOException {
+    return protector == null ? Instant.EPOCH : protector.trustedTime();
+  }
+
+  /** This side's own version of a snapshot. */
+  @Nullable Point find(Point snapshot) {
+    return byGuid.get(snapshot.guid());
+  }
+
+  boolean has(Point snapshot) {
+    return find(snapshot) != null;
+  }
+
+  List<Point> where(Predicate<Point> wanted) {
+    return points.stream().filter(wanted).toList();
+  }
+
+  List<Point> named(String prefix) {
+    return where(point -> point.name().startsWith(prefix));
+  }
+
+  List<Point> heldBy(String holder) {
+    return where(point -> holds(point).stream().anyMatch(hold -> hold.holder().equals(holder)));
+  }
+
+  private List<TreeReply.Hold> holds(Point point) {
+    TreeReply.Protection protection = protections.get(point.name());
+    return protection == null ? List.of() : protection.holds();
+  }
+
+  boolean isLocked(Point point) {
+    TreeReply.Protection protection = protections.get(point.name());
+    return protection != null && protection.lockedUntilMs() != 0;
+  }
+
+  /** The note of a holder's newest hold. */
+  Optional<JobNote> note(String holder) {
+    return points.reversed().stream()
+        .flatMap(point -> holds(point).stream())
+        .filter(hold -> hold.holder().equals(holder))
+        .findFirst()
+        .flatMap(hold -> JobNote.parse(hold.note()));
+  }
+
+  void hold(Point point, String holder, String note) throws IOException {
+    if (protector != null) {
+      protector.hold(point, holder, note);
+    }
+  }
+
+  /** Makes one snapshot the only one with this holder. */
+  void moveHold(Point point, String holder, JobNote note) throws IOException {
+    hold(point, holder, note.text());
+    release(holder, heldBy(holder).stream().filter(other -> !other.equals(point)).toList());
+  }
+
+  void release(String holder) throws IOException {
+    release(holder, heldBy(holder));
+  }
+
+  void release(String holder, List<Point> held) throws IOException {
+    if (protector != null) {
+      for (Point point : held) {
+        protector.release(point, holder);
+      }
+    }
+  }
+
+  void checkLockTerm(Duration term) throws IOException {
+    if (protector != null) {
+      protector.checkLockTerm(term);
+    }
+  }
+
+  void lock(Point point, Duration term) throws IOException {
+    if (protector != null) {
+      protector.lock(point, term);
+    }
+  }
+
+  /** Removes those that are neither locked nor held, and returns their number. */
+  int remove(List<Point> unwanted) throws IOException {
+    int removed = 0;
+    for (Point point : unwanted) {
+      try {
+        if (!isLocked(point)) {
+          replica.remove(point);
+          removed++;
+        }
+      } catch (AshlarException e) {
+        if (!Snapshots.isProtected(e) && e.code() != ErrorCode.NOT_FOUND) {
+          throw e;
+        }
+      }
+    }
+    return removed;
+  }
+}

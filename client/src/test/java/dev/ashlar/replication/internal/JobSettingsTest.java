@@ -1,0 +1,63 @@
+package dev.ashlar.replication.internal;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.replication.Replica.Point;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class JobSettingsTest {
+  private static final JobSettings NEW = JobSettings.initial(0, true);
+
+  @Test
+  void newJobKeepsAWeek() {
+    List<Point> rounds = new ArrayList<>();
+    Duration time = Duration.ofDays(20_000);
+    for (int round = 0; round < 30 * 24 * 12; round++) {
+      time = time.plusMinutes(5);
+      rounds.add(new Point("r" + round, round, time.toNanos()));
+      rounds.removeAll(NEW.expired(rounds, Instant.EPOCH.plus(time)));
+      assertTrue(rounds.size() <= NEW.maxRounds());
+      assertTrue(rounds.getFirst().guid() <= Math.max(0, round - 7 * 24 * 12));
+    }
+  }
+
+  @Test
+  void locksOfAnyTermFitIntoADirectory() throws AshlarException {
+    for (Duration term = Duration.ofSeconds(1);
+        term.toDays() < 20_000;
+        term = term.multipliedBy(2)) {
+      assertTrue(NEW.with(new JobSettings.Options(null, null, term, null)).maxRounds() < 500);
+    }
+    JobSettings.Options week = new JobSettings.Options(null, null, Duration.ofDays(7), null);
+    assertEquals(Duration.ofHours(1), NEW.with(week).lockPeriod());
+    assertThrows(AshlarException.class, () -> JobSettings.last(1_000).with(week));
+  }
+
+  /** The text is the stored format. */
+  @Test
+  void noteKeepsItsFormat() {
+    String text =
+        "0a1b2c3d/3/24h,30d,12m/604800/true 99887766/2/none/0/false 1798536088026 /my files at a:7420";
+    JobNote note =
+        new JobNote(
+            new JobNote.Job(
+                "0a1b2c3d",
+                new JobSettings(3, Retention.parse("24h,30d,12m"), Duration.ofDays(7), true)),
+            new JobNote.Job("99887766", JobSettings.last(2)),
+            1798536088026L,
+            "/my files at a:7420");
+    assertEquals(text, note.text());
+    assertEquals(Optional.of(note), JobNote.parse(text));
+    assertEquals(Optional.empty(), JobNote.parse(text.replace("/3/", "/0/")));
+    assertEquals(Optional.empty(), JobNote.parse("a user's own note"));
+  }
+}
