@@ -308,6 +308,9 @@ class MonitoringTest {
           "replicate exports its metrics",
           LIMIT,
           () -> get(REPLICATE, "/metrics").body().contains("ashlar_replication_"));
+      open("replication");
+      browser.awaitText("tbody", "/many-copy at ");
+      browser.awaitText("tbody", "2 rounds and 24h,8d");
       putObject();
       List<String> samples = scrapeAll();
       assertTrue(

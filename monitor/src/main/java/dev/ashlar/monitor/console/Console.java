@@ -124,6 +124,8 @@ public final class Console {
               offset(request, "schedules"));
       case "/api/quotas" ->
           Page.of(QuotaUsage.fullestFirst(reader.fs().quotas().list()), offset(request, "offset"));
+      case "/api/replication" ->
+          ReplicationView.read(reader.fs(), System.currentTimeMillis(), offset(request, "offset"));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };

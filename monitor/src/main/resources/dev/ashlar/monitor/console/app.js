@@ -5,12 +5,14 @@ import { badge, empty, notice } from './widgets.js';
 import * as files from './views/files.js';
 import * as overview from './views/overview.js';
 import * as quotas from './views/quotas.js';
+import * as replication from './views/replication.js';
 import * as servers from './views/servers.js';
 import * as snapshots from './views/snapshots.js';
 import * as volumes from './views/volumes.js';
 import * as whatIf from './views/what-if.js';
 
-const VIEWS = new Map(Object.entries({ overview, servers, volumes, files, snapshots, quotas, 'what-if': whatIf }));
+const VIEWS = new Map(
+  Object.entries({ overview, servers, volumes, files, snapshots, replication, quotas, 'what-if': whatIf }));
 const STATUS_INTERVAL_MS = 2000;
 const VIEW_INTERVAL_MS = 10_000;
 const UNAUTHORIZED = 401;

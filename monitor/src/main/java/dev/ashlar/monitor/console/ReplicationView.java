@@ -1,0 +1,70 @@
+package dev.ashlar.monitor.console;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.JobNote;
+import dev.ashlar.replication.internal.JobSettings;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * One item in the JSON of {@code /api/replication}: a job that has its source or its copy in this
+ * cluster.
+ *
+ * @param volume empty for a directory
+ * @param incoming whether this cluster has the copy
+ * @param ageMs that of the newest snapshot which the copy has
+ */
+@NullMarked
+record ReplicationView(
+    String path,
+    String volume,
+    boolean incoming,
+    String peer,
+    long ageMs,
+    int keep,
+    String retain,
+    long lockMs) {
+  /** The oldest copy comes first. */
+  static Page<ReplicationView> read(AshlarFileSystem fs, long nowMs, long offset)
+      throws AshlarException {
+    List<TreeReply.Protection> protections = fs.snapshots().protections();
+    Map<Long, String> paths = new HashMap<>();
+    if (!protections.isEmpty()) {
+      fs.snapshots().list(0).forEach(snapshot -> paths.put(snapshot.directory(), snapshot.path()));
+    }
+    List<ReplicationView> jobs = new ArrayList<>();
+    for (TreeReply.Protection base : protections) {
+      String volume = base.name().substring(0, Math.max(0, base.name().indexOf('@')));
+      String path = volume.isEmpty() ? paths.getOrDefault(base.directory(), "") : "";
+      for (TreeReply.Hold hold : base.holds()) {
+        boolean incoming = hold.holder().equals(JobNote.COPY);
+        if (incoming || hold.holder().startsWith(JobNote.SOURCE)) {
+          JobNote.parse(hold.note())
+              .ifPresent(note -> jobs.add(of(path, volume, incoming, note, nowMs)));
+        }
+      }
+    }
+    jobs.sort(Comparator.comparingLong(ReplicationView::ageMs).reversed());
+    return Page.of(jobs, offset);
+  }
+
+  private static ReplicationView of(
+      String path, String volume, boolean incoming, JobNote note, long nowMs) {
+    JobSettings settings = note.job().settings();
+    return new ReplicationView(
+        path,
+        volume,
+        incoming,
+        note.peer(),
+        Math.max(0, nowMs - note.takenMs()),
+        settings.keep(),
+        settings.retain().isEmpty() ? "" : settings.retain().toString(),
+        settings.lock().toMillis());
+  }
+}
