@@ -201,7 +201,7 @@ class ReplicationJobTest {
     assertTrue(
         first
             .refused("snapshot rm " + source.name + "@" + source.snapshots("").getLast())
-            .contains("replica-to-"));
+            .contains("replication-to-"));
   }
 
   @ParameterizedTest
@@ -230,7 +230,7 @@ class ReplicationJobTest {
     assertEquals(3, copy.snapshots(prefix).size());
     assertEquals(copy.snapshots(prefix), copy.snapshots(""));
     assertEquals(List.of(copy.snapshots("").getLast()), source.snapshots("replica-"));
-    assertEquals(List.of("replica-copy"), copy.holders());
+    assertEquals(List.of("replication-copy"), copy.holders());
     assertEquals(1, source.holders().size());
 
     source.replicate(copy, "--end");

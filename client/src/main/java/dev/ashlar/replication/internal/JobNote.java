@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
  */
 public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer) {
   /** The holder of a job's base on its copy. */
-  public static final String COPY = "replica-copy";
+  public static final String COPY = "replication-copy";
 
   /** Followed by the job's id, the holder of its base on its source. */
-  public static final String SOURCE = "replica-to-";
+  public static final String SOURCE = "replication-to-";
 
   /** The holder of the scheduled snapshots that a job has sent, and so removes. */
-  static final String HISTORY = "replica-history";
+  static final String HISTORY = "replication-history";
 
   private static final int MAX_PEER_CHARACTERS = 80;
   private static final Pattern SYNTAX =
