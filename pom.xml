@@ -29,6 +29,7 @@
     <module>bench</module>
     <module>examples</module>
     <module>cluster-tests</module>
+    <module>layering-tests</module>
     <module>dist</module>
   </modules>
 

@@ -1,4 +1,4 @@
-package dev.ashlar.cluster;
+package dev.ashlar.layering;
 
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
