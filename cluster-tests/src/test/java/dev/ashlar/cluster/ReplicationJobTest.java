@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -17,6 +18,8 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -311,6 +314,29 @@ class ReplicationJobTest {
         });
     replica.remove(base);
     replica.remove(snapshot);
+  }
+
+  @Test
+  void scheduleThatPrunesDuringARoundDoesNotFailIt() throws IOException {
+    Data source = Data.create(false);
+    Data copy = source.at(second, "");
+    Replica replica = source.replica();
+    replica.snapshot("auto-1", true);
+    Replica.Point pruned = replica.snapshot("auto-2", true);
+    ReplicationJob job =
+        new ReplicationJob(
+            RealWorld.INSTANCE,
+            new ReplicationJob.Side(replica, "here", ""),
+            new ReplicationJob.Side(copy.replica(), "there", ""),
+            change -> {
+              if (change instanceof Change.Data) {
+                assertDoesNotThrow(() -> replica.remove(pruned));
+              }
+            },
+            _ -> {});
+    job.round(new JobSettings.Options(null, null, null, true), false, true);
+    assertEquals(source.snapshots(""), copy.snapshots(""));
+    assertEquals(List.of("replication-to-there"), source.holders());
   }
 
   @Test

@@ -1,5 +1,7 @@
 package dev.ashlar.replication.internal;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.JobNote.Job;
@@ -79,9 +81,31 @@ final class JobHistory {
     return PREFIX + id + "-";
   }
 
-  /** Makes a snapshot that both sides have the base of the job. */
-  void advance(Point sent) throws IOException {
-    SnapshotList copy = new SnapshotList(to.replica());
+  /**
+   * Keeps a schedule from removing a snapshot of the source before it has become the base. Returns
+   * false if it is gone already.
+   */
+  boolean reserve(Point snapshot) throws IOException {
+    SnapshotList source = new SnapshotList(from.replica());
+    try {
+      if (source.has(snapshot)) {
+        source.hold(snapshot, JobNote.SOURCE + job.id(), "");
+      }
+      return source.has(snapshot);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** Adds a snapshot that has arrived to the history of the copy. */
+  void protect(Point sent) throws IOException {
+    protect(new SnapshotList(to.replica()), sent);
+  }
+
+  private void protect(SnapshotList copy, Point sent) throws IOException {
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     boolean scheduled = sent.name().startsWith(SCHEDULED_PREFIX);
     if (scheduled) {
@@ -97,6 +121,13 @@ final class JobHistory {
                 point -> copy.isLocked(point) && settings.isSameLockPeriod(point, received))) {
       copy.lock(received, settings.lock());
     }
+  }
+
+  /** Makes a snapshot that has arrived the base of the job. */
+  void advance(Point sent) throws IOException {
+    SnapshotList copy = new SnapshotList(to.replica());
+    protect(copy, sent);
+    Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     long takenMs = sent.createdNs() / 1_000_000;
     copy.moveHold(received, JobNote.COPY, new JobNote(job, reverse, takenMs, from.title()));
     new SnapshotList(from.replica())

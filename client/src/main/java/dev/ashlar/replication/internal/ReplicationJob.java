@@ -72,6 +72,7 @@ public record ReplicationJob(
             : null;
     Point next = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
     Point safety = null;
+    Point reserved = null;
     try {
       if (base == null && force && to.replica.hasContent()) {
         safety = to.replica.snapshot(unusedName(Restorer.SAFETY_PREFIX, source, copy), true);
@@ -84,17 +85,21 @@ public record ReplicationJob(
           history.settings.withSnapshots()
               ? pending(base, next, copy, history.settings)
               : List.of(next)) {
+        if (!point.equals(next) && !history.reserve(point)) {
+          continue;
+        }
+        reserved = point;
         transfer(base == null ? safety : base, base == null && safety != null, point, force);
         safety = null;
         if (unsettled != null) {
-          history.advance(unsettled);
+          history.protect(unsettled);
           unsettled = null;
         }
         history.advance(point);
         base = point;
       }
     } catch (IOException | RuntimeException e) {
-      withdraw(base, safety, next, e);
+      withdraw(base, safety, reserved, next, e);
       throw e;
     }
     history.prune(next, notices);
@@ -193,12 +198,21 @@ public record ReplicationJob(
 
   /** Removes the snapshots of a failed round, unless the copy has them or can resume from them. */
   private void withdraw(
-      @Nullable Point base, @Nullable Point safety, Point next, Exception failure) {
+      @Nullable Point base,
+      @Nullable Point safety,
+      @Nullable Point reserved,
+      Point next,
+      Exception failure) {
     try {
       OptionalLong interrupted = to.replica.interrupted();
       List<Point> copy = to.replica.snapshots();
       if (safety != null && interrupted.isEmpty() && copy.getLast().guid() == safety.guid()) {
         to.replica.remove(safety);
+      }
+      if (reserved != null
+          && interrupted.isEmpty()
+          && copy.stream().noneMatch(point -> point.guid() == reserved.guid())) {
+        new SnapshotList(from.replica).release(JobNote.SOURCE + to.id, List.of(reserved));
       }
       if (!interrupted.equals(OptionalLong.of(transferId(base == null ? safety : base, next)))
           && copy.stream().noneMatch(point -> point.guid() == next.guid())) {

@@ -78,13 +78,13 @@ final class SnapshotList {
     return protection != null && protection.lockedUntilMs() != 0;
   }
 
-  /** The note of a holder's newest hold. */
+  /** The newest note of a holder. */
   Optional<JobNote> note(String holder) {
     return points.reversed().stream()
         .flatMap(point -> holds(point).stream())
         .filter(hold -> hold.holder().equals(holder))
-        .findFirst()
-        .flatMap(hold -> JobNote.parse(hold.note()));
+        .flatMap(hold -> JobNote.parse(hold.note()).stream())
+        .findFirst();
   }
 
   void hold(Point point, String holder, String note) throws IOException {
