@@ -1,5 +1,6 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -43,7 +44,14 @@ record Renamer(Catalog catalog, Attacher attacher) {
       finish(log.inode(), from);
       catalog.setAttribute(log.inode(), RENAMED_FROM, from.toString());
       log.checkLease();
-      move(from.toString(), to.toString());
+      try {
+        move(from.toString(), to.toString());
+      } catch (AshlarException e) {
+        if (Snapshots.isProtected(e)) {
+          catalog.removeAttribute(log.inode(), RENAMED_FROM);
+        }
+        throw e;
+      }
       finish(log.inode(), to);
     }
   }

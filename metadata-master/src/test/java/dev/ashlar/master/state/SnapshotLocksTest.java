@@ -17,6 +17,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
@@ -294,11 +295,33 @@ class SnapshotLocksTest {
     }
     refused(ErrorCode.INVALID, w.ask(new HoldSnapshot(volumes, "db@s", "two words", "")));
     refused(ErrorCode.TOO_LARGE, w.ask(new HoldSnapshot(volumes, "db@s", "job", "x".repeat(513))));
-    for (int i = 0; i < 1_024; i++) {
+    for (int i = 0; i < 1_008; i++) {
       w.touch(volumes, "db@" + i);
       done(lock(volumes, "db@" + i, DAY));
     }
     refused(ErrorCode.TOO_LARGE, lock(volumes, "db@s", DAY));
+  }
+
+  @Test
+  void markerOfATransferCanBeNeitherLockedNorHeld() {
+    w.touch(volumes, "db@" + ReceiveMarker.NAME);
+    World.refused(ErrorCode.INVALID, lock(volumes, "db@" + ReceiveMarker.NAME, DAY));
+    World.refused(
+        ErrorCode.INVALID,
+        w.ask(new CreateLockedSnapshot(create(ReceiveMarker.NAME, 0), DAY, at(0))));
+    x.ask(TreeReply.SnapshotPage.class, create(ReceiveMarker.NAME, 0));
+    World.refused(ErrorCode.INVALID, w.ask(new HoldSnapshot(home, ReceiveMarker.NAME, "job", "")));
+    done(w.ask(new DeleteSnapshot(home, ReceiveMarker.NAME)));
+  }
+
+  @Test
+  void locksLeaveRoomForTheSnapshotsOfARestore() {
+    for (int i = 0; i < 1_008; i++) {
+      x.ask(TreeReply.SnapshotPage.class, new CreateLockedSnapshot(create("n" + i, 0), DAY, at(0)));
+    }
+    World.refused(ErrorCode.TOO_LARGE, lock(home, "s", DAY));
+    done(lock(home, "n0", 2 * DAY));
+    x.ask(TreeReply.SnapshotPage.class, create("safety", 0));
   }
 
   /** Record the log again with -Dashlar.record=FILE only while level 5 is unreleased. */

@@ -11,10 +11,12 @@ import dev.ashlar.master.state.table.ProtectionRow.Hold;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -31,6 +33,11 @@ public record ProtectionCommands(Changes c) {
   private static final int MAX_SEND_HOLDS = 64;
   private static final int MAX_NOTE_BYTES = 512;
 
+  /** Locks leave room for the snapshots and holds that a restore or a replication needs. */
+  private static final int MAX_LOCKED = SnapshotCommands.MAX_PER_DIRECTORY - 16;
+
+  private static final int MAX_LOCKED_IN_ALL = SnapshotCommands.MAX_SNAPSHOTS - 1_024;
+
   /** No name of a holder can contain the last character. */
   private static final String SEND_HOLDER = "send#";
 
@@ -38,6 +45,16 @@ public record ProtectionCommands(Changes c) {
     ProtectionRow row = protectable(target);
     if (target.isOfVolume()) {
       requireIdle(target);
+    }
+    if (row.lock() == null) {
+      requireRoom(siblings(target), MAX_LOCKED, "This directory or volume has ");
+      if (!target.isOfVolume() && SnapshotRow.head(c).count() > MAX_LOCKED_IN_ALL) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE,
+            "A cluster with over "
+                + MAX_LOCKED_IN_ALL
+                + " snapshots locks no more: remove some first");
+      }
     }
     LockTerm term = LockTerm.starting(LockClock.advance(c, now), termMs);
     LockTerm old = row.lock();
@@ -135,15 +152,17 @@ public record ProtectionCommands(Changes c) {
   /** The row of a snapshot that exists, and for which there is room. */
   private ProtectionRow protectable(Target target) {
     requireSnapshot(target);
+    if (target.name().substring(target.name().indexOf('@') + 1).equals(ReceiveMarker.NAME)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          ReceiveMarker.NAME
+              + " marks an unfinished transfer, and cannot be locked or held: choose another snapshot");
+    }
     ProtectionRow row = ProtectionRow.of(c, target);
     if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
       // Volumes can have any number of snapshots, so these get the limits of directories.
       Caller caller = c.caller();
-      String volume = target.name().substring(0, target.name().indexOf('@') + 1);
-      requireRoom(
-          new Target(target.directory(), volume).key(),
-          SnapshotCommands.MAX_PER_DIRECTORY,
-          "This volume has ");
+      requireRoom(siblings(target), SnapshotCommands.MAX_PER_DIRECTORY, "This volume has ");
       requireRoom(
           Table.SNAPSHOT_PROTECTIONS.key(target.directory()),
           caller != null && caller.isRestricted()
@@ -152,6 +171,13 @@ public record ProtectionCommands(Changes c) {
           "The volumes have ");
     }
     return row;
+  }
+
+  /** The prefix of the rows of the same directory or volume. */
+  private static byte[] siblings(Target target) {
+    return new Target(
+            target.directory(), target.name().substring(0, target.name().indexOf('@') + 1))
+        .key();
   }
 
   private void requireRoom(byte[] prefix, int limit, String subject) {
