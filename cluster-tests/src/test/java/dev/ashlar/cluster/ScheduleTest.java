@@ -5,7 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.maintenance.ScheduledSnapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -20,6 +23,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -174,13 +178,36 @@ class ScheduleTest {
   }
 
   @Test
+  void scheduleThatCannotLockStillTakesItsSnapshotsAndReportsIt() throws IOException {
+    long directory = fs.mkdirs("/unlockable", 0755).inode();
+    fs.snapshots().configure(new ConfigureSchedule(directory, "", HOUR_MS, 1, "none", HOUR_MS));
+    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()))) {
+      client.intercept((request, forward) ->
+          request instanceof TreeCommand.CreateLockedSnapshot
+                  || request instanceof TreeCommand.LockSnapshot
+              ? CompletableFuture.failedFuture(
+                  new AshlarException(ErrorCode.INVALID, "above --max-lock"))
+              : forward.get());
+      ScheduledSnapshots refused =
+          new ScheduledSnapshots(() -> true, client.files(), RealWorld.INSTANCE);
+      refused.run();
+      assertEquals(1, names(directory).size());
+      assertEquals(Set.of("/unlockable"), refused.failures().keySet());
+    }
+  }
+
+  @Test
   void scheduleStaysWithItsVolumeAndNotWithTheName() throws IOException {
     VolumeName volume = new VolumeName("second", "");
     VolumeName snapshot = new VolumeName("second", "s");
     volumes.create(new VolumeName("first", ""), 1 << 20, "");
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().configure(new ConfigureSchedule(directory, "first", HOUR_MS, 1, "7d", 0));
-    volumes.rename(new VolumeName("first", ""), volume);
+    volumes.rename(new VolumeName("first", ""), new VolumeName("between", ""));
+    // The steps of a rename by 0.4.0.
+    fs.rename(directory, "between", directory, "second", true, false);
+    fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "second", HOUR_MS, 8));
+    fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "between", 0, 8));
     volumes.snapshot(snapshot);
     volumes.rollback(snapshot);
     fs.unlink(directory, "second");

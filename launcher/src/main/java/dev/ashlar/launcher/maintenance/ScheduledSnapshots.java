@@ -2,6 +2,7 @@ package dev.ashlar.launcher.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.ScheduledNames;
@@ -135,17 +136,36 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
     List<String> expired =
         new ArrayList<>(ScheduledNames.expired(schedule, names, files.admin().trustedTime()));
     expired.removeAll(protections.keySet());
-    if (!taken) {
-      history.create(names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
-    } else if (lock.isPositive()
-        && !isLocked(protections.get(names.getLast()))
-        && newestMs + schedule.lockMs() > nowMs) {
-      history.lock(names.getLast(), lock); // the lock is new, or the last leader did not get to it
-    }
+    boolean locked =
+        taken
+            ? isLocked(protections.get(names.getLast())) || newestMs + schedule.lockMs() <= nowMs
+            : create(
+                history, names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
     for (String old : expired.subList(0, Math.min(expired.size(), MAX_REMOVALS))) {
       history.remove(old);
     }
+    if (lock.isPositive() && !locked) {
+      history.lock(
+          names.getLast(),
+          lock); // the lock is new or was refused, or the last leader did not get to it
+    }
     return expired.size() <= MAX_REMOVALS;
+  }
+
+  /** Takes the snapshot even if a limit refuses its lock. Returns false in that case. */
+  private static boolean create(
+      ScheduledHistory history, String name, Duration lock, @Nullable String replaced)
+      throws AshlarException {
+    try {
+      history.create(name, lock, replaced);
+      return true;
+    } catch (AshlarException e) {
+      if (lock.isZero() || (e.code() != ErrorCode.INVALID && e.code() != ErrorCode.TOO_LARGE)) {
+        throw e;
+      }
+      history.create(name, Duration.ZERO, replaced);
+      return false;
+    }
   }
 
   private static boolean isLocked(TreeReply.@Nullable Protection protection) {

@@ -82,13 +82,30 @@ public final class Schedules {
 
   static void set(Changes c, SetSchedule m) {
     Row old = c.get(Row.class, key(c, m.directory(), m.volume()));
+    int keep = m.keep();
     if (old == null || !old.appliesTo(c, m.directory(), m.volume())) {
-      old = new Row(0, 0, "", 0, 0);
+      // A client of 0.4.0 renames a volume by setting what it has listed under the former name.
+      long file =
+          c.level() < FeatureLevel.SCHEDULE_RETENTION ? 0 : inodeOf(c, m.directory(), m.volume());
+      old =
+          file == 0
+              ? null
+              : c.all(Row.class, Table.SCHEDULES.key(m.directory())).stream()
+                  .map(Tables.Found::row)
+                  .filter(row -> row.volumeFile == file)
+                  .findFirst()
+                  .orElse(null);
+      keep = old == null ? keep : old.keep;
     }
     set(
         c,
         new ConfigureSchedule(
-            m.directory(), m.volume(), m.everyMs(), m.keep(), old.retention(), old.lockMs));
+            m.directory(),
+            m.volume(),
+            m.everyMs(),
+            keep,
+            old == null ? Retention.NONE.toString() : old.retention(),
+            old == null ? 0 : old.lockMs));
   }
 
   static void set(Changes c, ConfigureSchedule m) {
