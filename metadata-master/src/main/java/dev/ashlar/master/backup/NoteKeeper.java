@@ -46,6 +46,10 @@ final class NoteKeeper {
     return version;
   }
 
+  boolean hasSeenBackup() {
+    return newestPin != 0;
+  }
+
   /**
    * @param recovering whether the metadata may lack revocations; otherwise it has them all
    */

@@ -93,7 +93,7 @@ public final class RecoveryNotesService {
     }
     if (state.retaining()) {
       invalidateAgain();
-    } else if (keeper.version() == 0) {
+    } else if (keeper.version() == 0 && !keeper.hasSeenBackup()) {
       return;
     }
     long cluster = topology.cluster().cluster();
