@@ -3,6 +3,8 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -38,6 +40,13 @@ class LifecycleCommandsTest {
       expect(cluster.run("server", "maintenance", "server-3"), 0, "in maintenance until");
       expect(cluster.run("health"), 1, "SERVER_IN_MAINTENANCE");
       expect(cluster.run("disk", "fail", disk(cluster, 4)), 1, "would become unreadable");
+      cluster.run("server", "maintenance", "server-3", "--for", "3d").mustSucceed();
+      cluster.run("server", "maintenance", "server-3").mustSucceed();
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        assertTrue(
+            fs.admin().inventory().servers().getLast().maintenanceLeftMs()
+                > Duration.ofDays(2).toMillis());
+      }
       cluster.run("server", "maintenance", "server-3", "--for", "1ms").mustSucceed();
       Await.until(
           "maintenance expires",

@@ -36,13 +36,15 @@ final class SecurityCommandTest {
   }
 
   @Test
-  void renewalKeepsLimitsAndHostsAndReplacesTheKey() throws IOException {
+  void renewalAndReissueKeepWhatIsLeftOutAndReplaceTheKey() throws IOException {
     ashlar(
             ISSUE
                 + "--role client --name a --uid 7 --gid 8 --path /home/a/ --volume v --read-only --host a.example,10.1.2.3 --host b.example")
         .expect(0);
     String key = Files.readString(dir.resolve("out/key.pem"));
     ashlar("security renew $D/ca $D/out --days 3").expect(0, "Renewed");
+    ashlar("security renew $D/ca $D/out").expect(0);
+    ashlar(ISSUE + "--role client --name a").expect(0);
     ashlar("--credentials $D/out security show")
         .expect(
             0,

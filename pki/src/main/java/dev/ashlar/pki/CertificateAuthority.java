@@ -152,6 +152,18 @@ public final class CertificateAuthority {
     return issue(old.identity(), hosts(old), validity, directory);
   }
 
+  /**
+   * The validity in whole days that these credentials were issued with. It is the default if the
+   * end of a CA has cut it short.
+   */
+  public Duration term(Credentials credentials) {
+    PeerIdentity identity = credentials.identity();
+    long days = Duration.between(identity.issued(), identity.expires()).plusHours(12).toDays();
+    boolean cut =
+        trusted.stream().anyMatch(ca -> ca.getNotAfter().toInstant().equals(identity.expires()));
+    return cut || days < 1 ? DEFAULT_VALIDITY : Duration.ofDays(days);
+  }
+
   /** The host names and addresses for which the certificate is valid. */
   public static List<String> hosts(Credentials credentials) throws IOException {
     try {

@@ -86,14 +86,16 @@ abstract class LifecycleCommand implements CliCommand {
     }
     String target = in.operands(2, 2, "one " + name() + " after '" + action + "'").get(1);
     Duration timeout = in.duration("timeout", ChronoUnit.FOREVER.getDuration());
-    List<String> arguments = new ArrayList<>(List.of(target));
-    if (action.equals("maintenance")) {
-      arguments.add(Long.toString(in.duration("for", DEFAULT_MAINTENANCE).toMillis()));
-    }
-    if (in.has("force")) {
-      arguments.add("force");
-    }
+    Duration maintenance = in.duration("for", DEFAULT_MAINTENANCE);
     try (Connection connection = Connection.open(in)) {
+      List<String> arguments = new ArrayList<>(List.of(target));
+      if (action.equals("maintenance")) {
+        long leftMs = in.has("for") ? 0 : maintenanceLeftMs(connection, target);
+        arguments.add(Long.toString(Math.max(leftMs, maintenance.toMillis())));
+      }
+      if (in.has("force")) {
+        arguments.add("force");
+      }
       connection
           .fs()
           .admin()
@@ -105,6 +107,14 @@ abstract class LifecycleCommand implements CliCommand {
       }
     }
     return ExitCode.GOOD;
+  }
+
+  /** Only --for shortens a maintenance that has begun. */
+  private static long maintenanceLeftMs(Connection connection, String server) throws IOException {
+    return connection.fs().admin().inventory().servers().stream()
+        .filter(known -> known.name().equals(server))
+        .mapToLong(Inventory.Server::maintenanceLeftMs)
+        .sum();
   }
 
   private String action(Invocation in) throws UsageException {

@@ -67,7 +67,9 @@ Drains and maintenance survive restarts, and every action can be repeated.
     return super.options()
         .addOption(
             CommandOptions.value(
-                "for", "TIME", "maintenance: how long it lasts (default 1h, at most 30d)"));
+                "for",
+                "TIME",
+                "maintenance: how long it lasts (default 1h or the time left; at most 30d)"));
   }
 
   @Override

@@ -93,7 +93,9 @@ public final class SecurityCommand implements CliCommand {
             ServerArguments.option(
                 "volume", "NAME", "client: limit to this volume and its snapshots"))
         .addOption(ServerArguments.flag("read-only", "client: refuse all changes"))
-        .addOption(ServerArguments.option("days", "N", "validity (default 365; for a CA 7300)"));
+        .addOption(
+            ServerArguments.option(
+                "days", "N", "validity (default: as before, else 365; for a CA 7300)"));
   }
 
   @Override
@@ -133,43 +135,61 @@ public final class SecurityCommand implements CliCommand {
 
   private static void issue(Invocation in) throws UsageException, IOException {
     Path ca = directory(in.operands(2, 2, "issue CA").getLast());
+    Path out = directory(required(in, "out"));
+    Credentials earlier = earlier(out);
     List<String> hosts =
         in.has("host")
             ? List.of(String.join(",", in.line().getOptionValues("host")).split("\\s*,\\s*", -1))
-            : List.of();
-    Duration validity = validity(in, CertificateAuthority.DEFAULT_VALIDITY);
+            : earlier == null ? List.of() : CertificateAuthority.hosts(earlier);
     try {
-      PeerIdentity holder = holder(in);
-      Path out = directory(required(in, "out"));
-      report(in, "Issued", CertificateAuthority.open(ca).issue(holder, hosts, validity, out));
+      PeerIdentity holder = holder(in, earlier == null ? null : earlier.identity());
+      Duration validity = validity(in, CertificateAuthority.DEFAULT_VALIDITY);
+      CertificateAuthority issuer = CertificateAuthority.open(ca);
+      report(
+          in,
+          "Issued",
+          issuer.issue(
+              holder, hosts, earlier == null ? validity : validity(in, issuer.term(earlier)), out));
     } catch (IllegalArgumentException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);
     }
   }
 
-  private static PeerIdentity holder(Invocation in) throws UsageException {
+  /** The credentials that new ones would replace, and whose settings they keep. */
+  private static @Nullable Credentials earlier(Path out) {
+    try {
+      return Credentials.load(out);
+    } catch (IOException none) {
+      return null;
+    }
+  }
+
+  private static PeerIdentity holder(Invocation in, @Nullable PeerIdentity earlier)
+      throws UsageException {
     IdentityRole role = IdentityRole.parse(required(in, "role"));
+    PeerIdentity holder = PeerIdentity.of(required(in, "name"), role);
+    if (earlier != null && earlier.role() == role && earlier.name().equals(holder.name())) {
+      holder = earlier;
+    }
     String path = in.text("path");
-    PeerIdentity holder =
-        PeerIdentity.of(required(in, "name"), role)
-            .withPath(path == null ? null : path.replaceFirst("(?<=.)/+\\z", ""))
-            .withVolume(volume(in))
-            .withReadOnly(in.has("read-only"));
+    holder =
+        holder
+            .withPath(path == null ? holder.path() : path.replaceFirst("(?<=.)/+\\z", ""))
+            .withVolume(in.has("volume") ? volume(in) : holder.volume())
+            .withReadOnly(in.has("read-only") || holder.readOnly());
     if (in.has("uid") != in.has("gid")) {
       throw new UsageException("--uid and --gid must be given together");
     }
     return (in.has("uid") ? holder.withUser(id(in, "uid"), id(in, "gid")) : holder)
-        .withGroups(groups(in));
+        .withGroups(in.has("groups") ? groups(in) : holder.groups());
   }
 
   private static List<Integer> groups(Invocation in) throws UsageException {
     try {
-      return in.has("groups")
-          ? Arrays.stream(in.text("groups", "").split(",", -1))
-              .map(Integer::parseUnsignedInt)
-              .distinct()
-              .toList()
-          : List.of();
+      return Arrays.stream(in.text("groups", "").split(",", -1))
+          .map(Integer::parseUnsignedInt)
+          .distinct()
+          .toList();
     } catch (NumberFormatException e) {
       throw new UsageException(
           "--groups needs numeric group ids with commas between them, such as 27,100");
@@ -195,10 +215,12 @@ public final class SecurityCommand implements CliCommand {
   private static void renew(Invocation in) throws UsageException, IOException {
     allowOnly(in, "days");
     List<String> operands = in.operands(3, Integer.MAX_VALUE, "renew CA DIR...");
-    Duration validity = validity(in, CertificateAuthority.DEFAULT_VALIDITY);
+    var _ = validity(in, CertificateAuthority.DEFAULT_VALIDITY); // a usage error comes first
     CertificateAuthority ca = CertificateAuthority.open(directory(operands.get(1)));
     for (String operand : operands.subList(2, operands.size())) {
-      report(in, "Renewed", ca.renew(directory(operand), validity));
+      Path directory = directory(operand);
+      report(
+          in, "Renewed", ca.renew(directory, validity(in, ca.term(Credentials.load(directory)))));
     }
   }
 
