@@ -134,6 +134,19 @@ class JavaLibraryTest {
   }
 
   @Test
+  void refusedMoveOrCopyKeepsItsTarget() throws IOException {
+    Path tree = Files.createDirectories(dir.resolve("tree"));
+    Path file = Files.writeString(tree.resolve("file"), "kept");
+    Path empty = Files.createDirectory(tree.resolve("empty"));
+    assertThrows(IOException.class, () -> Files.move(tree, file, REPLACE_EXISTING));
+    assertThrows(IOException.class, () -> Files.move(tree, empty, REPLACE_EXISTING));
+    assertThrows(IOException.class, () -> Files.copy(file, tree, REPLACE_EXISTING));
+    assertEquals("kept", Files.readString(Files.copy(file, empty, REPLACE_EXISTING)));
+    Files.move(Files.createDirectory(dir.resolve("new")), file, REPLACE_EXISTING);
+    assertTrue(Files.isDirectory(file) && Files.notExists(dir.resolve("new")));
+  }
+
+  @Test
   void locksExcludeOtherClientsUntilTheChannelCloses() throws IOException {
     try (FileChannel second = FileChannel.open(other.resolve("f"), CREATE, WRITE)) {
       try (FileChannel first = FileChannel.open(dir.resolve("f"), WRITE)) {

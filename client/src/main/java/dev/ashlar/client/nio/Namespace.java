@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 
 /** Creates, deletes, copies and moves directory entries. */
 final class Namespace {
@@ -81,23 +82,44 @@ final class Namespace {
       moveAcross(source, target, options);
       return;
     }
-    Lookup.Entry from = Lookup.entry(source);
     Attr attr = Lookup.attr(source, false);
-    Lookup.Entry to = Lookup.entry(target);
     Attr old = atomic ? null : Lookup.find(target);
     if (old != null) {
       if (old.inode() == attr.inode()) {
         return;
       }
-      prepareTarget(target, replace, old.isDirectory() || attr.isDirectory());
+      requireReplaceable(target, old, replace);
+      if (old.isDirectory() != attr.isDirectory()) {
+        replaceOtherType(source, target);
+        return;
+      }
     }
+    rename(source, target, !replace, false);
+  }
+
+  private static void rename(
+      ClusterPath source, ClusterPath target, boolean noReplace, boolean exchange)
+      throws IOException {
+    Lookup.Entry from = Lookup.entry(source);
+    Lookup.Entry to = Lookup.entry(target);
     Errors.run(
         target,
         () ->
             source
                 .getFileSystem()
                 .posix()
-                .rename(from.parent(), from.name(), to.parent(), to.name(), !replace, false));
+                .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, exchange));
+  }
+
+  /** A rename cannot do this. The target is deleted last, so that a refusal does not lose it. */
+  private static void replaceOtherType(ClusterPath source, ClusterPath target) throws IOException {
+    rename(source, target, false, true);
+    try {
+      delete(source);
+    } catch (IOException e) {
+      rename(source, target, false, true);
+      throw e;
+    }
   }
 
   private static void moveAcross(ClusterPath source, ClusterPath target, List<CopyOption> options)
@@ -137,7 +159,11 @@ final class Namespace {
       if (source.getFileSystem() == target.getFileSystem() && old.inode() == attr.inode()) {
         return;
       }
-      prepareTarget(target, replace, old.isDirectory() || type != NodeType.FILE);
+      requireReplaceable(target, old, replace);
+      if (old.isDirectory() || type != NodeType.FILE) {
+        copyAndMove(source, target, options);
+        return;
+      }
     }
     switch (type) {
       case DIRECTORY -> createDirectory(target, attr.mode() & 0777);
@@ -149,6 +175,20 @@ final class Namespace {
         new UserView(target, false).write(xattr.getKey(), ByteBuffer.wrap(xattr.getValue()));
       }
       copyAttributes(attr, new PosixView("posix", target, false));
+    }
+  }
+
+  /** For a target that cannot be replaced in one step, and must outlast a copy that fails. */
+  private static void copyAndMove(ClusterPath source, ClusterPath target, List<CopyOption> options)
+      throws IOException {
+    ClusterPath temporary = (ClusterPath) target.resolveSibling(".ashlar-" + UUID.randomUUID());
+    try {
+      copy(source, temporary, options);
+      move(temporary, target, List.of(REPLACE_EXISTING));
+    } finally {
+      if (Lookup.find(temporary) != null) {
+        delete(temporary);
+      }
     }
   }
 
@@ -182,14 +222,13 @@ final class Namespace {
     }
   }
 
-  /** An existing target is deleted first only if it cannot be replaced atomically. */
-  private static void prepareTarget(ClusterPath target, boolean replace, boolean deleteFirst)
+  private static void requireReplaceable(ClusterPath target, Attr old, boolean replace)
       throws IOException {
     if (!replace) {
       throw new FileAlreadyExistsException(target.toString());
     }
-    if (deleteFirst) {
-      delete(target);
+    if (old.isDirectory() && old.size() > 0) {
+      throw new DirectoryNotEmptyException(target.toString());
     }
   }
 
