@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
@@ -60,6 +61,42 @@ public final class DirectoryQuotas {
       }
     }
     return all;
+  }
+
+  /**
+   * For each of these quotas, the parts of its used bytes that are not in the files of its tree.
+   */
+  public List<TreeReply.PendingUsage> pending(List<TreeReply.Quota> quotas) throws AshlarException {
+    if (!services.level().atLeast(FeatureLevel.PENDING_USAGE)) {
+      return Collections.nCopies(quotas.size(), TreeReply.PendingUsage.NONE);
+    }
+    List<TreeReply.PendingUsage> all = new ArrayList<>();
+    while (all.size() < quotas.size()) {
+      long[] page =
+          quotas.stream()
+              .skip(all.size())
+              .limit(TreeRequest.PAGE)
+              .mapToLong(TreeReply.Quota::directory)
+              .toArray();
+      all.addAll(
+          services
+              .masters()
+              .query(new TreeRequest.GetPendingUsage(page), TreeReply.PendingPage.class)
+              .usage());
+    }
+    return all;
+  }
+
+  /**
+   * Lets this client exceed the quotas in a tree by these amounts while it rebuilds the tree, until
+   * it passes zeros or ends. Needs feature level 5 and credentials without a uid. With credentials
+   * for one path, the tree can grow to twice a quota at most.
+   */
+  public void overdraw(long directory, long bytes, long files) throws AshlarException {
+    FeatureLevel.require(services.level().current(), FeatureLevel.PENDING_USAGE, "An overdraft");
+    services
+        .masters()
+        .submit(new TreeCommand.Overdraw(directory, bytes, files), MasterReply.Done.class);
   }
 
   /**

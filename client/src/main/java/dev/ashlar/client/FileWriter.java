@@ -45,6 +45,13 @@ public interface FileWriter extends WritableByteChannel {
    */
   default void pause() throws AshlarException {}
 
+  /**
+   * Announces how many bytes will be written in all, without holes, and has the quotas keep room
+   * for them. If they do not fit, this fails with NO_SPACE and discards the file. Less than 1 MiB
+   * is checked only by the commit, as is everything below feature level 5.
+   */
+  default void reserve(long bytes) throws AshlarException {}
+
   /** The bytes written or skipped so far. */
   long size();
 

@@ -67,6 +67,17 @@ final class NewFileWriter implements FileWriter {
   }
 
   @Override
+  public void reserve(long bytes) throws AshlarException {
+    checkOpen();
+    try {
+      writer.reserve(bytes);
+    } catch (Throwable e) {
+      fail(e);
+      throw e;
+    }
+  }
+
+  @Override
   public void pause() throws AshlarException {
     checkOpen();
     try {

@@ -323,6 +323,31 @@ public final class Snapshots {
         : new TreeReply.Schedules(List.of());
   }
 
+  /** The quotas and schedules in a tree of a snapshot; none below feature level 5. */
+  public List<TreeReply.FrozenSettings> settings(long frozen) throws AshlarException {
+    List<TreeReply.FrozenSettings> all = new ArrayList<>();
+    for (long next = 0; services.level().atLeast(FeatureLevel.FROZEN_SETTINGS); ) {
+      TreeReply.FrozenSettingsPage page =
+          masters()
+              .query(
+                  new TreeRequest.ListFrozenSettings(frozen, next),
+                  TreeReply.FrozenSettingsPage.class);
+      all.addAll(page.settings());
+      next = page.next();
+      if (next == 0) {
+        break;
+      }
+    }
+    return all;
+  }
+
+  /** Gives a directory the schedule that one in a snapshot had. EXISTS if it has one already. */
+  public void restoreSchedule(long directory, long frozen) throws AshlarException {
+    FeatureLevel.require(
+        services.level().current(), FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
+    masters().submit(new TreeCommand.RestoreSchedule(directory, frozen), MasterReply.Done.class);
+  }
+
   /** Visits the differences between two states of a directory; see {@link TreeRequest.Compare}. */
   public void compare(long from, long to, boolean entries, Visitor<TreeReply.Difference> visitor)
       throws IOException {

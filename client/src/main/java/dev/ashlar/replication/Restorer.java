@@ -1,10 +1,10 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
@@ -16,12 +16,10 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -58,6 +56,22 @@ public final class Restorer {
       List<String> path,
       Consumer<Snapshot> onSafety)
       throws IOException {
+    restore(fs, world, snapshot, path, onSafety, _ -> {});
+  }
+
+  /**
+   * Like the other {@code restore}. If the result does not fit into a quota, both undo their work.
+   *
+   * @param notices receives a sentence for each quota and schedule that comes back or cannot
+   */
+  public static void restore(
+      AshlarFileSystem fs,
+      World world,
+      Snapshot snapshot,
+      List<String> path,
+      Consumer<Snapshot> onSafety,
+      Consumer<String> notices)
+      throws IOException {
     String whole = Paths.normalize(Subtrees.child(snapshot.path(), String.join("/", path)));
     String volumes = volumePath(fs) + "/";
     if ((whole + "/").startsWith(volumes)) {
@@ -86,25 +100,92 @@ public final class Restorer {
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
     if (path.isEmpty()) {
-      requireRemovable(fs, snapshot.directory(), snapshot.root(), skipped);
+      new RemovalCheck(fs).requirePart(snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
       long old = wanted.getLast().attr().inode();
-      requireRemovable(
-          fs,
-          live.getLast().attr().inode(),
-          SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0,
-          skipped);
+      new RemovalCheck(fs)
+          .requirePart(
+              live.getLast().attr().inode(),
+              SnapshotIds.inode(old) == live.getLast().attr().inode() ? old : 0,
+              skipped);
     }
 
-    try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
+    try (TreeLock lock = new TreeLock(fs, snapshot.directory());
+        Overdraft overdraft = Overdraft.forRestore(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       Snapshot safety = restorer.takeSafety();
       onSafety.accept(safety);
+      try {
+        restorer.restorePart(safety, path, skipped);
+        overdraft.requireFit();
+      } catch (AshlarException e) {
+        if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
+          new Restorer(fs, world, lock, safety).undo(path, skipped);
+          notices.accept("The restore was undone, and " + safety.name() + " removed");
+        }
+        throw e;
+      }
       if (path.isEmpty()) {
-        restorer.restoreTree(safety, safety.root(), snapshot.root(), skipped);
         TreeReceiver.forgetInterrupted(fs, snapshot.directory());
-      } else {
-        restorer.restorePath(safety, wanted, follow(fs, safety.root(), path), skipped);
+      }
+      restorer.restoreSettings(path, live.size(), skipped, notices);
+    }
+  }
+
+  private void restorePart(Snapshot safety, List<String> path, Predicate<String> skipped)
+      throws IOException {
+    if (path.isEmpty()) {
+      restoreTree(safety, safety.root(), snapshot.root(), skipped);
+    } else {
+      restorePath(
+          safety, follow(fs, snapshot.root(), path), follow(fs, safety.root(), path), skipped);
+    }
+  }
+
+  /** Returns a part to this snapshot, the safety snapshot of a restore, which then has no use. */
+  private void undo(List<String> path, Predicate<String> skipped) throws IOException {
+    Snapshot failed = takeSafety();
+    List<MasterReply.Entry> before = follow(fs, snapshot.root(), path);
+    boolean leadsOn = before.isEmpty() || before.getLast().attr().isDirectory();
+    if (before.size() == path.size() || !leadsOn) {
+      restorePart(failed, path.subList(0, before.size()), skipped);
+    } else { // the restore has created the next name
+      long parent = before.isEmpty() ? snapshot.root() : before.getLast().attr().inode();
+      String created = path.get(before.size());
+      Attr found = TreeEditor.find(fs, SnapshotIds.inode(parent), created);
+      if (found != null && !found.isDirectory()) {
+        fs.unlink(SnapshotIds.inode(parent), created);
+      }
+      new Trees(fs, world).delete(SnapshotIds.inode(parent), created);
+    }
+    fs.snapshots().delete(failed.directory(), failed.name());
+    fs.snapshots().delete(snapshot.directory(), snapshot.name());
+  }
+
+  /**
+   * Covers the part and the directories above it that the restore has created.
+   *
+   * @param existed how many names of the path existed before
+   */
+  private void restoreSettings(
+      List<String> path, int existed, Predicate<String> skipped, Consumer<String> notices)
+      throws AshlarException {
+    for (TreeReply.FrozenSettings old : fs.snapshots().settings(snapshot.root())) {
+      List<String> names =
+          Stream.of(old.path().split("/", -1)).filter(name -> !name.isEmpty()).toList();
+      int common = Math.min(names.size(), path.size());
+      if (names.size() < Math.min(path.size(), existed + 1)
+          || !names.subList(0, common).equals(path.subList(0, common))
+          || skipped.test("/" + String.join("/", names.subList(common, names.size())))) {
+        continue;
+      }
+      List<MasterReply.Entry> live = follow(fs, snapshot.directory(), names);
+      if (live.size() == names.size() && (live.isEmpty() || live.getLast().attr().isDirectory())) {
+        new SettingsRestorer(fs, snapshot, notices)
+            .restore(
+                live.isEmpty() ? snapshot.directory() : live.getLast().attr().inode(),
+                Paths.normalize(snapshot.path() + old.path()),
+                old);
       }
     }
   }
@@ -121,68 +202,6 @@ public final class Restorer {
       }
       return VolumeFiles.DIRECTORY;
     }
-  }
-
-  /**
-   * Fails if a directory with snapshots, or with a quota that the caller cannot end, would have to
-   * be removed.
-   *
-   * @param live the top of what may be removed
-   * @param kept a frozen tree whose directories stay, or 0
-   * @param skipped the paths below the top that stay too
-   */
-  static void requireRemovable(AshlarFileSystem fs, long live, long kept, Predicate<String> skipped)
-      throws AshlarException {
-    List<Snapshot> all = fs.snapshots().list(0);
-    List<TreeReply.Quota> quotas =
-        fs.featureLevel() < FeatureLevel.GUARDS ? List.of() : fs.quotas().list();
-    long[] directories =
-        LongStream.concat(
-                all.stream().mapToLong(Snapshot::directory),
-                quotas.stream().mapToLong(TreeReply.Quota::directory))
-            .distinct()
-            .toArray();
-    Map<Long, TreeReply.Located> removed = new HashMap<>(fs.snapshots().locate(live, directories));
-    removed.values().removeIf(directory -> skipped.test(directory.path()));
-    if (kept != 0) {
-      removed.keySet().removeAll(fs.snapshots().locate(kept, directories).keySet());
-    }
-    for (Snapshot snapshot : all) {
-      if (removed.containsKey(snapshot.directory())) {
-        throw wouldRemove(snapshot);
-      }
-    }
-    for (TreeReply.Quota quota : quotas) {
-      if (removed.containsKey(quota.directory())) {
-        requireMayRemove(fs, quota);
-      }
-    }
-  }
-
-  /** Setting a quota to its own limits changes nothing, and needs the same right as removing it. */
-  private static void requireMayRemove(AshlarFileSystem fs, TreeReply.Quota quota)
-      throws AshlarException {
-    try {
-      fs.quotas().set(quota.directory(), quota.maxBytes(), quota.maxFiles());
-    } catch (AshlarException e) {
-      throw e.code() != ErrorCode.PERMISSION
-          ? e
-          : new AshlarException(
-              ErrorCode.NOT_EMPTY,
-              "This would remove "
-                  + quota.path()
-                  + ", which has a quota: have an admin remove that first, with 'ashlar quota rm'",
-              e);
-    }
-  }
-
-  static AshlarException wouldRemove(Snapshot snapshot) {
-    return new AshlarException(
-        ErrorCode.NOT_EMPTY,
-        snapshot.path()
-            + " would be removed, but has the snapshot '"
-            + snapshot.name()
-            + "': remove its snapshots first");
   }
 
   /** The entries of the longest start of a path that exists. It follows no link. */
@@ -211,7 +230,9 @@ public final class Restorer {
 
   /** Restores everything, including volumes, which must be detached. */
   void restoreAll(Snapshot safety) throws IOException {
-    restoreTree(safety, safety.root(), snapshot.root(), _ -> false);
+    try (Overdraft _ = Overdraft.forRestore(fs, snapshot.directory())) {
+      restoreTree(safety, safety.root(), snapshot.root(), _ -> false);
+    }
   }
 
   private void restoreTree(Snapshot safety, long from, long to, Predicate<String> skipped)

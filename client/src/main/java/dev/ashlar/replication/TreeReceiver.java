@@ -56,6 +56,7 @@ public final class TreeReceiver implements Replica.Receiver {
   private @Nullable Snapshot forced;
 
   private @Nullable TreeEditor editor;
+  private @Nullable Overdraft overdraft;
   private long heartbeatNs;
 
   private TreeReceiver(
@@ -221,6 +222,7 @@ public final class TreeReceiver implements Replica.Receiver {
       frozen = resumes ? left : createMarker();
     }
     marker = frozen;
+    overdraft = Overdraft.forReceive(fs, directory, resumes);
     heartbeatNs = world.nanoTime() - LateChanges.HEARTBEAT.toNanos();
     editor =
         new TreeEditor(
@@ -255,7 +257,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + changed
               + ": see 'ashlar snapshot diff', and add --force to undo the changes");
     }
-    Restorer.requireRemovable(fs, directory, base.root(), _ -> false);
+    new RemovalCheck(fs).requirePart(directory, base.root(), _ -> false);
     return true;
   }
 
@@ -287,7 +289,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + "', and add --force to undo the changes");
     }
     if (late == LateChanges.FOREIGN || undoing != null || left.guid() != header.transfer()) {
-      Restorer.requireRemovable(fs, directory, left.root(), _ -> false);
+      new RemovalCheck(fs).requirePart(directory, left.root(), _ -> false);
       var _ = returnTo(left, "Undoing an interrupted transfer");
       fs.snapshots().delete(directory, MARKER);
       return false;
@@ -355,6 +357,7 @@ public final class TreeReceiver implements Replica.Receiver {
     }
     editor.accept(change);
     if (change instanceof Change.End) {
+      Objects.requireNonNull(overdraft).requireFit();
       long replaced = Objects.requireNonNull(marker).id();
       editor = null;
       var _ =
@@ -401,9 +404,11 @@ public final class TreeReceiver implements Replica.Receiver {
 
   @Override
   public void close() throws AshlarException {
-    if (editor != null) {
-      editor.close();
+    try (lock;
+        var _ = overdraft) {
+      if (editor != null) {
+        editor.close();
+      }
     }
-    lock.close();
   }
 }

@@ -3,47 +3,45 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /** Deletes and clones whole trees. Neither is atomic. */
 @NullMarked
 public record Trees(AshlarFileSystem fs, World world) {
-  /** Fails with NOT_EMPTY if a directory of the tree has a snapshot, or a quota that must stay. */
+  /**
+   * Fails with NOT_EMPTY if a directory of the tree has a snapshot, or a quota, a schedule or a
+   * policy that the credentials cannot remove, and with PERMISSION if they cannot change one.
+   */
   public void requireNoSnapshots(long directory) throws AshlarException {
-    if (fs.featureLevel() < FeatureLevel.STEPWISE) {
+    requireRemovable(List.of(directory));
+  }
+
+  /** Like {@link #requireNoSnapshots}, for several trees at once. */
+  public void requireRemovable(List<Long> directories) throws AshlarException {
+    if (directories.isEmpty()) {
       return;
     }
-    try {
-      Restorer.requireRemovable(fs, directory, 0, _ -> false);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.PERMISSION) {
-        throw e;
+    RemovalCheck check = new RemovalCheck(fs);
+    for (long directory : directories) {
+      if (!SnapshotIds.isFrozen(directory)) { // else the first change is refused
+        check.requireTree(directory);
       }
-      requireNoVisibleSnapshots(directory);
     }
   }
 
-  /** For credentials with a uid, which may not search a tree for inodes. */
-  private void requireNoVisibleSnapshots(long directory) throws AshlarException {
-    Set<Long> outside = new HashSet<>(Set.of(Attr.ROOT));
-    for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
-      long at = snapshot.directory();
-      while (at != directory && outside.add(at)) {
-        at = fs.lookup(at, "..").inode();
-      }
-      if (at == directory) {
-        throw Restorer.wouldRemove(snapshot);
-      }
-    }
+  /**
+   * Like {@link #requireNoSnapshots}, except for the directory itself. Needs credentials without a
+   * uid.
+   */
+  public void requireRemovableBelow(long directory) throws AshlarException {
+    new RemovalCheck(fs).requirePart(directory, 0, "/"::equals);
   }
 
   /** Deletes a directory with everything in it, if it exists. Refuses a tree with snapshots. */

@@ -332,10 +332,37 @@ class S3GatewayTest {
   void aBucketGoesWithItsEmptyDirectoriesUnlessOneHasAQuota() throws IOException {
     long limited = host.mkdirs("/buckets/" + bucket + "/a/b", 0755).inode();
     admin.quotas().set(limited, 1 << 20, 0);
+    long other = host.mkdir(inode(""), "other", 0755).inode();
     fails("BucketNotEmpty", () -> s3.deleteBucket(b -> b.bucket(bucket)));
+    assertEquals(other, inode("/other"));
     admin.quotas().set(limited, 0, 0);
     s3.deleteBucket(b -> b.bucket(bucket));
     fails("NoSuchBucket", () -> put("k", ""));
+  }
+
+  @Test
+  void partsCountAgainstTheQuotaOnceAndUntilTheirUploadEnds() throws IOException {
+    admin.quotas().set(inode(""), 3 << 20, 0);
+    RequestBody data = RequestBody.fromBytes(new byte[2 << 20]);
+    for (String ending : List.of("abort", "complete", "complete")) {
+      String id = s3.createMultipartUpload(b -> b.bucket(bucket).key("a b+é")).uploadId();
+      String etag =
+          s3.uploadPart(b -> b.bucket(bucket).key("a b+é").uploadId(id).partNumber(1), data).eTag();
+      fails(
+          "QuotaExceeded",
+          () -> s3.uploadPart(b -> b.bucket(bucket).key("a b+é").uploadId(id).partNumber(2), data));
+      fails("QuotaExceeded", () -> s3.putObject(b -> b.bucket(bucket).key("other"), data));
+      if (ending.equals("abort")) {
+        s3.abortMultipartUpload(b -> b.bucket(bucket).key("a b+é").uploadId(id));
+      } else {
+        CompletedPart part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+        s3.completeMultipartUpload(
+            b -> b.bucket(bucket).key("a b+é").uploadId(id).multipartUpload(m -> m.parts(part)));
+      }
+    }
+    s3.putObject(b -> b.bucket(bucket).key("a b+é"), data);
+    assertEquals(
+        2 << 20, admin.quotas().usage(inode(""), true).quotas().getFirst().used().allocatedBytes());
   }
 
   @Test

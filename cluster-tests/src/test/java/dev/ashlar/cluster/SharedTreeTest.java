@@ -14,6 +14,7 @@ import dev.ashlar.cluster.TreeOperation.Kind;
 import dev.ashlar.cluster.TreeWorkload.Actor;
 import dev.ashlar.launcher.server.BusyWorkload;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
@@ -200,6 +201,7 @@ class SharedTreeTest {
     TreeOperation op = call.op();
     Outcome outcome = call.prediction().outcome();
     history.add("  " + call.actor() + " " + op + " -> " + outcome);
+    InProcessCluster.await("closed files to stop counting", this::nothingIsPending);
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
     } else {
@@ -213,6 +215,13 @@ class SharedTreeTest {
       model.nameNewestSnapshot(
           op.path(), admin.snapshots().list(inode(op.path())).getLast().name());
     }
+  }
+
+  /** A mount gives up a closed file a moment later, and the model knows no unnamed data. */
+  private boolean nothingIsPending() throws IOException {
+    List<TreeReply.Quota> quotas =
+        admin.quotas().list().stream().filter(quota -> quota.directory() != Attr.ROOT).toList();
+    return admin.quotas().pending(quotas).stream().allMatch(pending -> pending.unnamedBytes() == 0);
   }
 
   /** The order is random, because only the first reader meets a mount's queue. */

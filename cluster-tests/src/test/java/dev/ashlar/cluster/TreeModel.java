@@ -81,6 +81,7 @@ final class TreeModel {
       Node copy = new Node(content, uid);
       copy.inode = inode;
       copy.implicit = implicit;
+      copy.quota = quota;
       children.forEach((name, child) -> copy.children.put(name, child.freeze()));
       return copy;
     }
@@ -232,7 +233,7 @@ final class TreeModel {
               : skip();
       case RESTORE ->
           directory && node.snapshots.containsKey(op.target()) && !hasAllSnapshots()
-              ? restore(path, node.snapshots.get(op.target()))
+              ? restore(access, path, node.snapshots.get(op.target()))
               : skip();
       case QUOTA ->
           TOP.contains(path) && (op.number() != 0 || node.quota != null)
@@ -381,8 +382,11 @@ final class TreeModel {
     }
   }
 
-  /** A directory that is still in the tree keeps its snapshots and its quota; others are new. */
-  private Prediction restore(String path, Node frozen) {
+  /**
+   * A directory that is still in the tree keeps its snapshots and its quota. An admin gets a lost
+   * quota back.
+   */
+  private Prediction restore(Access access, String path, Node frozen) {
     Node directory = find(path);
     if (!(path.isEmpty() ? TOP : List.of(path)).stream().allMatch(p -> fits(p, frozen.usage()))) {
       return skip(); // a restore is not atomic
@@ -400,8 +404,9 @@ final class TreeModel {
         Node present = live.getOrDefault(node.inode, new Node(null, 0));
         node.inode = present.inode;
         node.snapshots = present.snapshots;
-        node.quota = present.quota;
+        node.quota = present.quota != null || access != Access.ADMIN ? present.quota : node.quota;
       }
+      directory.quota = restored.quota;
       directory.uid = restored.uid;
       directory.children.clear();
       directory.children.putAll(restored.children);

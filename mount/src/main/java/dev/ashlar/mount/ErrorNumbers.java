@@ -37,7 +37,10 @@ final class ErrorNumbers {
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
       case PERMISSION -> ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) ? Errno.EROFS : Errno.EACCES;
-      case NO_SPACE -> DirectoryQuotas.isExceeded(e) ? Errno.EDQUOT : Errno.ENOSPC;
+      case NO_SPACE ->
+          ErrorReason.CROSSES_QUOTAS.isCauseOf(e)
+              ? Errno.EXDEV
+              : DirectoryQuotas.isExceeded(e) ? Errno.EDQUOT : Errno.ENOSPC;
       case CONFLICT -> Errno.EBUSY;
       case NO_ATTRIBUTE -> Errno.ENODATA;
       case UNSUPPORTED_VERSION -> Errno.EOPNOTSUPP;

@@ -26,7 +26,11 @@ public enum ErrorReason {
   /** PERMISSION: the change would remove or alter a locked snapshot, or shorten its lock. */
   SNAPSHOT_LOCKED,
   /** PERMISSION: the change would remove a snapshot that is held. */
-  SNAPSHOT_HELD;
+  SNAPSHOT_HELD,
+  /**
+   * NO_SPACE: a hard link would put a file under two quotas of which neither contains the other.
+   */
+  CROSSES_QUOTAS;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

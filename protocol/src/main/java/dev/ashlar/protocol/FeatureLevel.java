@@ -47,6 +47,12 @@ public final class FeatureLevel {
   /** The disks record revocations, removed keys and changed files for a recovery. */
   public static final int RECOVERY_NOTES = 5;
 
+  /** Quotas count data without a name, uploads and hard links, and allow overdrafts. */
+  public static final int PENDING_USAGE = 5;
+
+  /** Snapshots keep the quotas and schedules of directories. */
+  public static final int FROZEN_SETTINGS = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

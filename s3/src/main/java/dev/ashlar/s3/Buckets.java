@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.s3.wire.Request;
@@ -123,7 +124,10 @@ record Buckets(Storage storage) {
   void delete(Call call) throws IOException {
     String name = call.request().bucket();
     long bucket = storage.bucket(name);
-    requireUnconfigured(bucket);
+    if (isConfigured(storage.fs().getattr(bucket))) {
+      throw S3Error.ACCESS_DENIED.because(
+          "The bucket has a quota, a storage policy or a snapshot schedule: an administrator can remove it with 'ashlar rm -r'");
+    }
     try {
       if (storage.objects().list(bucket, "", "", "", 1).isEmpty()
           && hasOnlyDirectories(bucket, "", _ -> {})) {
@@ -140,19 +144,18 @@ record Buckets(Storage storage) {
   }
 
   /** A key cannot set a quota, a policy or a schedule, so it cannot delete one with its bucket. */
-  private void requireUnconfigured(long bucket) throws IOException {
+  private boolean isConfigured(Attr directory) throws IOException {
     AshlarFileSystem fs = storage.fs();
-    if (!fs.getattr(bucket).policy().isEmpty()
-        || fs.quotas().usage(bucket, false).quotas().stream()
-            .anyMatch(quota -> quota.directory() == bucket)
+    return !directory.policy().isEmpty()
+        || fs.quotas().usage(directory.inode(), false).quotas().stream()
+            .anyMatch(quota -> quota.directory() == directory.inode())
         || fs.snapshots().schedules().stream()
-            .anyMatch(schedule -> schedule.directory() == bucket)) {
-      throw S3Error.ACCESS_DENIED.because(
-          "The bucket has a quota, a storage policy or a snapshot schedule: an administrator can remove it with 'ashlar rm -r'");
-    }
+            .anyMatch(schedule -> schedule.directory() == directory.inode());
   }
 
-  /** Whether a tree has neither files nor snapshots. Visits its directories, the deepest first. */
+  /**
+   * Whether a tree has no files, snapshots or settings. Visits its directories, the deepest first.
+   */
   private boolean hasOnlyDirectories(long directory, String prefix, Storage.Task<String> visitor)
       throws IOException {
     if (FileNames.toBytes(prefix).length > ObjectRequest.MAX_KEY_BYTES
@@ -164,6 +167,7 @@ record Buckets(Storage storage) {
       for (MasterReply.Entry entry : page.entries()) {
         String key = prefix + entry.name() + "/";
         if (!entry.attr().isDirectory()
+            || isConfigured(entry.attr())
             || !hasOnlyDirectories(entry.attr().inode(), key, visitor)) {
           return false;
         }

@@ -41,6 +41,7 @@ record Puts(Storage storage) {
   /** Writes and verifies the payload, and leaves the commit to the caller. */
   static Digest receive(Call call, FileWriter writer) throws IOException {
     Payload payload = call.payload();
+    writer.reserve(payload.length());
     Exchange exchange = call.response().exchange();
     exchange.onStall(() -> {
       exchange.readAhead(Exchange.DEFAULT_READ_AHEAD);

@@ -77,8 +77,11 @@ final class SharingWorkload {
 
   private void useUnlinkedFile(PosixFileSystem posix) throws AshlarException {
     long record = ++lastRecord;
-    try (OpenFile file = posix.create(Attr.ROOT, "unlinked-" + record, 0644, ROOT, true)) {
-      posix.unlink(Attr.ROOT, "unlinked-" + record);
+    String name = "unlinked-" + record;
+    long directory = posix.mkdir(Attr.ROOT, name, 0755, ROOT).inode();
+    try (OpenFile file = posix.create(directory, name, 0644, ROOT, true)) {
+      posix.unlink(directory, name);
+      posix.rmdir(Attr.ROOT, name);
       var _ = file.write(0, bytes(record));
       var _ = file.sync();
       var _ = readAndCheck(file, Map.of(0L, record));

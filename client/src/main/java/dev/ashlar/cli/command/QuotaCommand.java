@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +26,13 @@ public final class QuotaCommand extends ActionCommand {
   private static final String NONE = "none";
 
   private record Listed(
-      String directory, long bytes, @Nullable Long maxBytes, long files, @Nullable Long maxFiles) {}
+      String directory,
+      long bytes,
+      @Nullable Long maxBytes,
+      long files,
+      @Nullable Long maxFiles,
+      long unnamedBytes,
+      long uploadBytes) {}
 
   @Override
   public String name() {
@@ -54,6 +61,8 @@ public final class QuotaCommand extends ActionCommand {
 
     Bytes are the data in files, without holes, redundancy and snapshots. Files include directories and
     symbolic links. A change that exceeds a quota fails; a mount reports EDQUOT.
+    BYTES includes UNNAMED, the writes in progress and the open files without a name, and UPLOADS,
+    the unfinished S3 uploads to a bucket.
     """;
   }
 
@@ -150,12 +159,22 @@ public final class QuotaCommand extends ActionCommand {
     }
   }
 
+  private static Listed listed(TreeReply.Quota q, TreeReply.PendingUsage pending) {
+    return new Listed(
+        q.path(),
+        q.used().allocatedBytes(),
+        q.maxBytes() == 0 ? null : q.maxBytes(),
+        q.used().inodes(),
+        q.maxFiles() == 0 ? null : q.maxFiles(),
+        pending.unnamedBytes(),
+        pending.uploadBytes());
+  }
+
   private static void list(Invocation in, List<String> operands)
       throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
       DirectoryQuotas quotas = connection.fs().quotas();
-      JsonOutput.printTable(
-          in,
+      List<TreeReply.Quota> all =
           operands.isEmpty()
               ? quotas.list()
               : quotas
@@ -163,22 +182,22 @@ public final class QuotaCommand extends ActionCommand {
                       SnapshotOperand.directory(
                           connection.fs(), CommandOptions.remote(operands.getFirst())),
                       true)
-                  .quotas(),
-          q ->
-              new Listed(
-                  q.path(),
-                  q.used().allocatedBytes(),
-                  q.maxBytes() == 0 ? null : q.maxBytes(),
-                  q.used().inodes(),
-                  q.maxFiles() == 0 ? null : q.maxFiles()),
-          List.of("DIRECTORY", "BYTES", "LIMIT", "FILES", "LIMIT"),
+                  .quotas();
+      List<TreeReply.PendingUsage> pending = quotas.pending(all);
+      JsonOutput.printTable(
+          in,
+          IntStream.range(0, all.size()).mapToObj(i -> listed(all.get(i), pending.get(i))).toList(),
+          q -> q,
+          List.of("DIRECTORY", "BYTES", "LIMIT", "FILES", "LIMIT", "UNNAMED", "UPLOADS"),
           q ->
               List.of(
-                  in.terminal().printable(q.path()),
-                  Sizes.human(q.used().allocatedBytes()),
-                  q.maxBytes() == 0 ? NONE : Sizes.human(q.maxBytes()),
-                  Long.toString(q.used().inodes()),
-                  q.maxFiles() == 0 ? NONE : Long.toString(q.maxFiles())));
+                  in.terminal().printable(q.directory),
+                  Sizes.human(q.bytes),
+                  q.maxBytes == null ? NONE : Sizes.human(q.maxBytes),
+                  Long.toString(q.files),
+                  q.maxFiles == null ? NONE : q.maxFiles.toString(),
+                  Sizes.human(q.unnamedBytes),
+                  Sizes.human(q.uploadBytes)));
     }
   }
 }

@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.remote.Connection;
@@ -272,7 +273,8 @@ public final class SnapshotCommand extends ActionCommand {
                         + safety.name()
                         + ".");
             in.terminal().out().flush();
-          });
+          },
+          notice -> in.terminal().out().println(Terminal.harmless(notice) + "."));
     }
   }
 

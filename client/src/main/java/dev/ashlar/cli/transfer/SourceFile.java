@@ -81,6 +81,7 @@ final class SourceFile implements AutoCloseable {
    */
   boolean copyTo(FileWriter writer, Progress progress) throws IOException {
     openHoleFinder();
+    writer.reserve(dataBytes());
     long end = before.size == 0 ? Long.MAX_VALUE : before.size; // files in /proc report size 0
     CountedSource counted = new CountedSource(channel, progress, checksum);
     long position = 0;
@@ -108,6 +109,17 @@ final class SourceFile implements AutoCloseable {
     if (currentStat() == null) { // the attributes, content and holes may belong to different files
       throw changed("was replaced");
     }
+  }
+
+  /** The size without the holes. */
+  private long dataBytes() {
+    long bytes = before.size;
+    for (DataRange hole = nextHole(0, before.size);
+        hole.length() > 0;
+        hole = nextHole(hole.end(), before.size)) {
+      bytes -= hole.length();
+    }
+    return bytes;
   }
 
   /** The next hole to skip, or an empty range at {@code end}. */

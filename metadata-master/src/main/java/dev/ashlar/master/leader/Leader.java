@@ -31,6 +31,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
@@ -475,14 +476,21 @@ public final class Leader {
     try {
       return withPlacement(command, acceptsNarrow);
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NO_SPACE
-          && new SpacePressure(metadata.topology(), liveness).explainsRefusal()
-          && backups.canFreeSpace()) {
+      boolean full =
+          e.code() == ErrorCode.NO_SPACE
+              && new SpacePressure(metadata.topology(), liveness).explainsRefusal();
+      if (full && backups.canFreeSpace()) {
         throw new AshlarException(
             ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
       }
-      throw narrowerFor(command).map(narrow -> NarrowPolicy.offer(narrow, e)).orElse(e);
+      Optional<Policy> narrow = narrowerFor(command);
+      throw narrow.isPresent() ? NarrowPolicy.offer(narrow.get(), e) : full ? withHolders(e) : e;
     }
+  }
+
+  private AshlarException withHolders(AshlarException e) throws AshlarException {
+    String holders = metadata.read(txn -> SpaceHolders.describe(new Tables(txn)));
+    return new AshlarException(e.code(), e.getMessage() + holders, e);
   }
 
   /** Probes the servers of placement groups that have failed a writer. */

@@ -13,9 +13,12 @@ import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.FrozenSettings;
+import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -77,6 +80,19 @@ public final class TreeQueries {
       case TreeRequest.GetFrozenAttr m -> new MasterReply.AttrReply(frozenAttr(visible(m.inode())));
       case TreeRequest.GetTreeUsage m -> usage(m.directory());
       case TreeRequest.ListQuotas m -> quotas(m.after());
+      case TreeRequest.GetPendingUsage m ->
+          new TreeReply.PendingPage(
+              Arrays.stream(m.directories())
+                  .limit(TreeRequest.PAGE)
+                  .mapToObj(directory ->
+                      t.inode(directory) != null && mayRead(directory)
+                          ? QuotaUse.of(t, directory).pending()
+                          : TreeReply.PendingUsage.NONE)
+                  .toList());
+      case TreeRequest.ListFrozenSettings m -> {
+        requireWholeTree(m.directory());
+        yield FrozenSettings.page(subtree(t, m.directory()), m.after(), PAGE_CHARACTERS);
+      }
     };
   }
 
@@ -236,7 +252,7 @@ public final class TreeQueries {
             && (permissions == null || permissions.mayReadWholeTree(directory));
     return new TreeReply.TreeUsage(
         known ? UsageLedger.of(t, directory).totals() : null,
-        Quotas.above(t, directory).entrySet().stream()
+        Quotas.above(t, Upload.limitedLike(t, directory)).entrySet().stream()
             .map(quota -> describe(quota.getKey(), quota.getValue()))
             .toList());
   }
@@ -260,6 +276,6 @@ public final class TreeQueries {
         Inodes.path(t, directory),
         quota.maxBytes(),
         quota.maxFiles(),
-        UsageLedger.of(t, directory).totals());
+        QuotaUse.of(t, directory).total());
   }
 }

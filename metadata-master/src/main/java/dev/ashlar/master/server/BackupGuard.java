@@ -179,7 +179,9 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           TreeCommand.DeleteSnapshot _,
           TreeCommand.SetSchedule _,
           TreeCommand.ConfigureSchedule _,
-          TreeCommand.SetQuota _ -> {}
+          TreeCommand.SetQuota _,
+          TreeCommand.Overdraw _,
+          TreeCommand.RestoreSchedule _ -> {}
     }
     return s.command();
   }

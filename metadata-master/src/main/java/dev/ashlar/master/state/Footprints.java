@@ -93,9 +93,13 @@ public final class Footprints {
 
       // Removals and renames.
       case Command.Unlink m ->
-          removal(m.parent(), targets -> targets.directory(m.parent()), MAY_DELETE);
+          removal(
+              m.parent(),
+              tree -> tree.unlink(m.parent(), m.name()),
+              targets -> targets.directory(m.parent()),
+              MAY_DELETE);
       case Command.Rmdir m ->
-          removal(m.parent(), targets -> targets.entry(m.parent(), m.name()), NO_WAIT);
+          removal(m.parent(), NO_GROWTH, targets -> targets.entry(m.parent(), m.name()), NO_WAIT);
       case Command.Rename m -> rename(m, tree -> tree.rename(m), WORKS_WHEN_FULL);
       case PosixCommand.RenameWithWhiteout m ->
           rename(m.rename(), tree -> tree.renameWithWhiteout(m.rename()), NEEDS_SPACE);
@@ -185,6 +189,8 @@ public final class Footprints {
       case TreeCommand.SetSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
       case TreeCommand.ConfigureSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
       case TreeCommand.SetQuota m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
+      case TreeCommand.Overdraw m -> tree(m, false, NO_WAIT, WORKS_WHEN_FULL);
+      case TreeCommand.RestoreSchedule m -> tree(m, true, NO_WAIT, NEEDS_SPACE);
     };
   }
 
@@ -214,7 +220,7 @@ public final class Footprints {
         NEEDS_SPACE);
   }
 
-  /** A file counts in quotas once it has a name. */
+  /** It counts against the limits on files once it has a name. */
   private static Footprint unnamedFile(long directory, Consumer<CommandTargets> delegations) {
     return new Footprint(
         List.of(directory),
@@ -227,15 +233,12 @@ public final class Footprints {
   }
 
   private static Footprint removal(
-      long parent, Consumer<CommandTargets> delegations, JournalWait journals) {
+      long parent,
+      Consumer<TreeGuard> quotas,
+      Consumer<CommandTargets> delegations,
+      JournalWait journals) {
     return new Footprint(
-        List.of(parent),
-        NO_GROWTH,
-        delegations,
-        NO_REVOCATION,
-        journals,
-        Event.NONE,
-        WORKS_WHEN_FULL);
+        List.of(parent), quotas, delegations, NO_REVOCATION, journals, Event.NONE, WORKS_WHEN_FULL);
   }
 
   private static Footprint rename(Command.Rename m, Consumer<TreeGuard> quotas, Store store) {

@@ -70,6 +70,8 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           TreeRequest.ListProtections _,
           TreeRequest.ListSchedules _,
           TreeRequest.ListQuotas _,
+          TreeRequest.GetPendingUsage _,
+          TreeRequest.ListFrozenSettings _,
           TreeRequest.LocateFiles _,
           TreeRequest.FindClones _,
           TreeRequest.GetFrozenAttr _,

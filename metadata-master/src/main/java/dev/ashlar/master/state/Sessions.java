@@ -209,6 +209,7 @@ final class Sessions {
       c.deleteAll(Table.REPLIES.key(client));
       c.delete(Table.SESSIONS.key(client));
       c.delete(Table.SESSION_OWNERS.key(client));
+      c.deleteAll(Table.OVERDRAFTS.key(client));
     }
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Commands that edit extent maps. All need {@link dev.ashlar.protocol.FeatureLevel#EXTENTS}.
@@ -57,10 +58,34 @@ public sealed interface ExtentCommand extends Command.Extension {
     }
   }
 
-  /** Stages chunks and discards others. Answered by {@link MasterReply.Allocated}. */
+  /**
+   * The bytes that a writer has not committed yet. They count against the quotas until its next
+   * commit, or the end of its lease.
+   *
+   * @param replacedBytes how much existing data they will overwrite or replace
+   */
+  record Reservation(long bytes, long replacedBytes) {
+    public static final Reservation NONE = new Reservation(0, 0);
+  }
+
+  /**
+   * Stages chunks and discards others. Answered by {@link MasterReply.Allocated}, which near a
+   * quota may have only the first chunk.
+   *
+   * @param reservation replaces the earlier one; if null, the masters estimate it
+   */
   @Tag(1000)
-  record AllocateChunks(long inode, long epoch, Allocation allocation, int[] discardSlots)
-      implements ExtentCommand {}
+  record AllocateChunks(
+      long inode,
+      long epoch,
+      Allocation allocation,
+      int[] discardSlots,
+      @Nullable Reservation reservation)
+      implements ExtentCommand {
+    public AllocateChunks(long inode, long epoch, Allocation allocation, int[] discardSlots) {
+      this(inode, epoch, allocation, discardSlots, null);
+    }
+  }
 
   /**
    * Stores one part of a commit that is too large for one command. Parts are numbered from 0;

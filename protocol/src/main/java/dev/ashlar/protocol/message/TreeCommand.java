@@ -97,4 +97,19 @@ public sealed interface TreeCommand extends Command.Extension {
   /** Ends a hold of either kind; NOT_FOUND if there is none. */
   @Tag(4104)
   record ReleaseSnapshot(long directory, String name, String holder) implements TreeCommand {}
+
+  /**
+   * Lets the sender's session exceed the quotas while it rebuilds a tree. A sender with limited
+   * credentials gets at most as much again as each quota allows. Zeros end the overdraft.
+   */
+  @Tag(4160)
+  record Overdraw(long directory, long bytes, long files) implements TreeCommand {}
+
+  /**
+   * Gives a directory the schedule that one in a snapshot has. EXISTS if it has one already.
+   *
+   * @param frozen the directory in the snapshot
+   */
+  @Tag(4161)
+  record RestoreSchedule(long directory, long frozen) implements TreeCommand {}
 }

@@ -112,6 +112,7 @@ public sealed interface TreeReply extends MasterReply.Tree {
    *
    * @param maxBytes for {@link Totals#allocatedBytes}; 0 for no limit
    * @param maxFiles for {@link Totals#inodes}; 0 for no limit
+   * @param used its allocated bytes include the {@link PendingUsage}
    */
   record Quota(long directory, String path, long maxBytes, long maxFiles, Totals used) {}
 
@@ -157,4 +158,34 @@ public sealed interface TreeReply extends MasterReply.Tree {
    */
   @Tag(4131)
   record Clones(List<Located> earlier, boolean shared, long next) implements TreeReply {}
+
+  /**
+   * The parts of a quota's used bytes that are not in the files of its tree.
+   *
+   * @param unnamedBytes in files without a name, and in writes that are not committed
+   * @param uploadBytes in the unfinished S3 uploads to this bucket
+   */
+  record PendingUsage(long unnamedBytes, long uploadBytes) {
+    public static final PendingUsage NONE = new PendingUsage(0, 0);
+  }
+
+  /**
+   * @param usage in the order of the request
+   */
+  @Tag(4170)
+  record PendingPage(List<PendingUsage> usage) implements TreeReply {}
+
+  /**
+   * The settings of a directory in a snapshot. The limits are those of {@link Quota}.
+   *
+   * @param path in the form of {@link Difference}
+   */
+  record FrozenSettings(
+      long directory, String path, long maxBytes, long maxFiles, boolean scheduled) {}
+
+  /**
+   * @param next 0 on the last page
+   */
+  @Tag(4171)
+  record FrozenSettingsPage(List<FrozenSettings> settings, long next) implements TreeReply {}
 }

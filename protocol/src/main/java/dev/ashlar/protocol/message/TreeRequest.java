@@ -82,4 +82,17 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
   @Tag(4130)
   record FindClones(long from, long to, long inode, long version, long offset)
       implements TreeRequest {}
+
+  /** Asks about up to {@link #PAGE} directories. Answered by {@link TreeReply.PendingPage}. */
+  @Tag(4160)
+  record GetPendingUsage(long[] directories) implements TreeRequest {}
+
+  /**
+   * Lists the directories of a tree in a snapshot that had a quota or a schedule. Answered by
+   * {@link TreeReply.FrozenSettingsPage}.
+   *
+   * @param after 0, or the {@code next} of the previous page
+   */
+  @Tag(4161)
+  record ListFrozenSettings(long directory, long after) implements TreeRequest {}
 }

@@ -36,6 +36,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
+          GetPendingUsage ListFrozenSettings
           """;
   private static final String WRITE =
       """
@@ -45,7 +46,7 @@ class RoleTableTest {
       BreakLease CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
-      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule
+      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule
       """;
   private static final String SCAN =
       """

@@ -174,6 +174,7 @@ public final class MutableFile implements WritableFile {
     this.pending =
         new PendingChanges(services.writeBack(), bufferBytes, attr.size(), allocator::discard);
     this.publisher = new Publisher(services, name, lease, attr, allocator, pending);
+    allocator.demand(this::uncommitted);
     this.reader = new OverlayReader(services, name, pending, publisher.committed());
     this.journal = new JournalWriter(services, lease);
     this.commitLock = new Mutex(services.world());
@@ -218,6 +219,10 @@ public final class MutableFile implements WritableFile {
 
   public long pendingBytes() {
     return pending.bytes();
+  }
+
+  ExtentCommand.Reservation uncommitted() {
+    return pending.uncommitted(attr().size());
   }
 
   int pendingEdits() {

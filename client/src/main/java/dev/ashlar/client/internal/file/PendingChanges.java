@@ -8,6 +8,7 @@ import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ExtentCommand.Reservation;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -104,6 +105,27 @@ final class PendingChanges {
   /** An upper bound on the bytes that are written and not yet published. */
   synchronized long bytes() {
     return liveBytes + open.usedBytes();
+  }
+
+  /**
+   * The flushed bytes that no commit has taken yet, since a commit is checked by itself. All that
+   * are not beyond the end of the file may overwrite data.
+   */
+  synchronized Reservation uncommitted(long committedSize) {
+    List<Change> all = changes.toList();
+    long end = committedSize;
+    for (Change change : all) {
+      end = change.flush() != null && change.flush().inSnapshot ? Math.max(end, change.end()) : end;
+    }
+    long bytes = 0;
+    long replaced = 0;
+    for (Change change : all) {
+      if (change.flush() == null || !change.flush().inSnapshot) {
+        bytes += change.flush() == null ? 0 : change.length();
+        replaced += Math.clamp(end - change.offset(), 0, change.length());
+      }
+    }
+    return new Reservation(bytes, replaced);
   }
 
   /** Up to {@code limit} of the holes that were made after a change, oldest first. */

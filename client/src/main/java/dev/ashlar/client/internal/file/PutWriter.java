@@ -37,6 +37,8 @@ public interface PutWriter extends AutoCloseable {
   /** Leaves a hole. Returns false, and does nothing, if the caller must write zeros instead. */
   boolean trySkip(long bytes) throws AshlarException;
 
+  default void reserve(long bytes) throws AshlarException {}
+
   default void pause() throws AshlarException {}
 
   long size();

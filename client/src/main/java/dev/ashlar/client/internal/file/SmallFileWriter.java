@@ -75,6 +75,13 @@ public final class SmallFileWriter implements PutWriter {
   }
 
   @Override
+  public void reserve(long bytes) throws AshlarException {
+    if (bytes > maxBytes) {
+      streaming().reserve(bytes);
+    }
+  }
+
+  @Override
   public void pause() throws AshlarException {
     if (large != null) {
       large.pause();

@@ -8,15 +8,20 @@ import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentCommand.Reservation;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,14 +38,26 @@ public final class StreamingWriter implements PutWriter {
   /** A paused writer keeps at most this much outside the shared buffers: a stripe of rs-6-3. */
   private static final int MAX_PARKED_BYTES = 384 << 10;
 
+  /** Sending less takes about as long as reserving it would. */
+  private static final int MIN_RESERVED_BYTES = 1 << 20;
+
   private final ClientServices services;
   private final String title;
+  private final Name target;
   private final StagingFile staging;
   private final ChunkUpload upload;
   private final ContentWriter stream;
 
   /** Sealed chunks are counted after at most this many bytes. */
   private final long stepBytes;
+
+  /** The bytes that will be written according to {@link #reserve}. */
+  private volatile long promisedBytes;
+
+  private final AtomicLong committedBytes = new AtomicLong();
+
+  /** The size of the file that has the name now; -1 until it is needed. */
+  private volatile long replacedBytes = -1;
 
   /** Takes over at the first hole, or when a chunk cannot be written as planned. */
   private @Nullable MutableFile rest;
@@ -50,7 +67,8 @@ public final class StreamingWriter implements PutWriter {
 
   public StreamingWriter(ClientServices services, PutOptions options) throws AshlarException {
     this.services = services;
-    title = Names.describe(options.name());
+    target = options.name();
+    title = Names.describe(target);
     staging = options.stage(services, options.expectedSize() != 0);
     try {
       upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
@@ -61,6 +79,35 @@ public final class StreamingWriter implements PutWriter {
       throw e;
     }
     stream.expect(options.expectedSize());
+    staging.allocator().demand(() -> demand(stream.size() - committedBytes.get()));
+  }
+
+  private Reservation demand(long writtenBytes) throws AshlarException {
+    if (replacedBytes < 0) {
+      replacedBytes = Names.replacedBytes(services.masters(), target);
+    }
+    return new Reservation(
+        Math.max(writtenBytes, promisedBytes - committedBytes.get()), replacedBytes);
+  }
+
+  @Override
+  public void reserve(long bytes) throws AshlarException {
+    promisedBytes = bytes;
+    if (bytes >= MIN_RESERVED_BYTES
+        && services.level().recentlyAtLeast(FeatureLevel.PENDING_USAGE)
+        && hasQuota()) {
+      staging.allocator().reserve();
+    }
+  }
+
+  /** This query spares all other writers a command. */
+  private boolean hasQuota() throws AshlarException {
+    long directory = Names.existingDirectory(services.masters(), target);
+    return !services
+        .masters()
+        .query(new TreeRequest.GetTreeUsage(directory, false), TreeReply.TreeUsage.class)
+        .quotas()
+        .isEmpty();
   }
 
   @Override
@@ -159,13 +206,16 @@ public final class StreamingWriter implements PutWriter {
   /** Commits these chunks, and continues with a writer that can put any bytes anywhere. */
   private MutableFile continueAfter(List<CommittedChunk> sealed) throws AshlarException {
     Attr prefix = commit(sealed, null, 0);
-    rest = new MutableFile(services, title, staging, prefix);
-    return rest;
+    MutableFile file = new MutableFile(services, title, staging, prefix);
+    staging.allocator().demand(() -> demand(file.uncommitted().bytes()));
+    rest = file;
+    return file;
   }
 
   private void commitIfLarge() throws AshlarException {
     if (rest != null) {
       if (rest.pendingEdits() >= ExtentCommand.MAX_CHUNKS) {
+        committedBytes.addAndGet(rest.pendingBytes());
         var _ = rest.fsync();
       }
     } else if (stream.sealedChunks() >= CHUNKS_PER_COMMIT) {
@@ -204,6 +254,7 @@ public final class StreamingWriter implements PutWriter {
               + ": write it again");
     }
     ChunkUpload.Result chunks = upload.result(sealed);
+    committedBytes.addAndGet(sealed.stream().mapToLong(CommittedChunk::length).sum());
     CommitFiles.File file =
         new CommitFiles.File(
             lease.target(ExtentCommand.LATEST, name != null),

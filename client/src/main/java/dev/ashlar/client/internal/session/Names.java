@@ -2,6 +2,8 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -18,16 +20,39 @@ public final class Names {
     return "'" + path + name.name() + "' in directory " + name.parent();
   }
 
+  /** At least the bytes that a file frees by taking this name now. */
+  public static long replacedBytes(MasterClient masters, Name name) throws AshlarException {
+    if (name.condition().equals(CommitFiles.Condition.ABSENT)) {
+      return 0;
+    }
+    try {
+      long directory = name.parent();
+      for (String child : name.directories()) {
+        directory = lookup(masters, directory, child).inode();
+      }
+      Attr old = lookup(masters, directory, name.name());
+      return old.links() == 1 ? old.size() : 0;
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
+        throw e;
+      }
+      return 0;
+    }
+  }
+
+  private static Attr lookup(MasterClient masters, long directory, String name)
+      throws AshlarException {
+    return masters
+        .query(new MasterRequest.Lookup(directory, name), MasterReply.AttrReply.class)
+        .attr();
+  }
+
   /** The deepest directory of a name that exists now, from which a new file inherits. */
   public static long existingDirectory(MasterClient masters, Name name) throws AshlarException {
     long directory = name.parent();
     try {
       for (String child : name.directories()) {
-        directory =
-            masters
-                .query(new MasterRequest.Lookup(directory, child), MasterReply.AttrReply.class)
-                .attr()
-                .inode();
+        directory = lookup(masters, directory, child).inode();
       }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {

@@ -38,6 +38,12 @@ public final class ChunkAllocator implements AutoCloseable {
   /** Afterwards a writer tries its own policy again. */
   private static final long NARROW_LIFETIME_NS = 3_000_000_000L;
 
+  /** Tells what the writer has not committed, which counts against quotas. */
+  @FunctionalInterface
+  public interface Demand {
+    ExtentCommand.Reservation current() throws AshlarException;
+  }
+
   private record Narrowed(Policy wanted, Policy used, long sinceNs) {}
 
   private record Spare(ChunkPlace place, ExtentCommand.Allocation request, long stagedNs) {}
@@ -46,6 +52,7 @@ public final class ChunkAllocator implements AutoCloseable {
   private final Lease lease;
   private final ArrayDeque<Spare> spares = new ArrayDeque<>();
   private final Set<Integer> discarded = new LinkedHashSet<>();
+  private volatile Demand demand = () -> ExtentCommand.Reservation.NONE;
   private int nextSlot;
 
   /** Spares beyond the need of one commit, for uploads that start while a commit is in progress. */
@@ -61,6 +68,16 @@ public final class ChunkAllocator implements AutoCloseable {
   public ChunkAllocator(ClientServices services, Lease lease) {
     this.services = services;
     this.lease = lease;
+  }
+
+  /** Makes each later allocation state this demand. */
+  public void demand(Demand source) {
+    demand = source;
+  }
+
+  /** States the demand now. Fails with NO_SPACE if it exceeds a quota. */
+  public void reserve() throws AshlarException {
+    var _ = submit(ExtentCommand.Allocation.NONE, new int[0]);
   }
 
   /** Sets whether later allocations may use the capacity reserved for freeing space. */
@@ -231,7 +248,12 @@ public final class ChunkAllocator implements AutoCloseable {
   private List<ChunkPlace> submit(ExtentCommand.Allocation request, int[] discardSlots)
       throws AshlarException {
     Command command =
-        new ExtentCommand.AllocateChunks(lease.inode(), lease.epoch(), request, discardSlots);
+        new ExtentCommand.AllocateChunks(
+            lease.inode(),
+            lease.epoch(),
+            request,
+            discardSlots,
+            discardSlots.length == 0 ? demand.current() : null);
     return services.masters().submit(command, MasterReply.Allocated.class).chunks();
   }
 

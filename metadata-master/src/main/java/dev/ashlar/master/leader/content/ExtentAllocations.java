@@ -22,7 +22,11 @@ public final class ExtentAllocations {
     return switch (command) {
       case AllocateChunks a ->
           new AllocateChunks(
-              a.inode(), a.epoch(), placed(a.allocation(), chooser, true), a.discardSlots());
+              a.inode(),
+              a.epoch(),
+              placed(a.allocation(), chooser, true),
+              a.discardSlots(),
+              a.reservation());
       case CommitFiles c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case CommitExtents c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case PosixCommand.CommitSmallFiles c ->

@@ -205,6 +205,11 @@ public final class CommandGuard {
       case TreeCommand.HoldSnapshotForSend m -> permissions.requireWholeTree(m.directory());
       case TreeCommand.SetSchedule m -> manageTree(m);
       case TreeCommand.ConfigureSchedule m -> manageTree(m);
+      case TreeCommand.Overdraw m -> manageTree(m);
+      case TreeCommand.RestoreSchedule m -> {
+        manageTree(m);
+        readers(m.frozen()).requireWholeTree(m.frozen());
+      }
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -35,15 +36,17 @@ record Cloning(Changes c, CloneRange m) {
         new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
             .readable(m.source(), m.sourceVersion());
     Quotas quotas = new Quotas(c);
-    quotas.requireGrowth(
-        file,
-        () ->
-            quotas.allocated(source(), version, m.sourceOffset(), m.sourceOffset() + m.length())
-                - quotas.allocated(
-                    m.inode(),
-                    file.attr().version(),
-                    m.offset(),
-                    Math.min(file.attr().size(), m.offset() + m.length())));
+    if (!new PendingCharges(c).assemble(file, m.source())) {
+      quotas.requireGrowth(
+          file,
+          () ->
+              quotas.allocated(source(), version, m.sourceOffset(), m.sourceOffset() + m.length())
+                  - quotas.allocated(
+                      m.inode(),
+                      file.attr().version(),
+                      m.offset(),
+                      Math.min(file.attr().size(), m.offset() + m.length())));
+    }
     if (!c.isBounded() || m.length() == 0) {
       return copy(file, unboundedPage(version));
     }

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
@@ -67,7 +68,17 @@ public final class ExtentCommands {
     for (int slot : m.discardSlots()) {
       staging.discard(m.inode(), slot);
     }
-    return new MasterReply.Allocated(staging.stage(m.inode(), m.epoch(), m.allocation()));
+    // Near a quota, each chunk needs a request of its own, which renews the reservation.
+    boolean near = new PendingCharges(c).reserve(m);
+    return new MasterReply.Allocated(
+        staging.stage(m.inode(), m.epoch(), near ? first(m.allocation()) : m.allocation()));
+  }
+
+  private static ExtentCommand.Allocation first(ExtentCommand.Allocation a) {
+    return a.count() > 1 && a.groups().length == a.count()
+        ? ExtentCommand.Allocation.of(a.policy(), a.firstSlot(), 1, a.useReserve())
+            .withGroups(new long[] {a.groups()[0]})
+        : a;
   }
 
   private MasterReply stageEdits(long client, StageEdits m) {

@@ -9,6 +9,8 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.TreeGuard;
@@ -95,15 +97,18 @@ public final class FileNamer {
 
   /** Refuses unless the quotas admit a file of so many allocated bytes under a checked name. */
   public void checkQuota(Name name, LongSupplier bytes) {
+    checkQuota(name, null, bytes);
+  }
+
+  private void checkQuota(Name name, @Nullable InodeRow file, LongSupplier bytes) {
     if (Quotas.any(c)) {
       Parents parents = resolve(name);
       long directory = parents.existing.attr().inode();
-      new Quotas(c)
-          .requireNewFile(
-              directory,
-              parents.missing.size(),
-              parents.missing.isEmpty() ? c.entry(directory, name.name()) : null,
-              bytes);
+      EntryRow replaced = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
+      if (replaced != null) {
+        new LinkedFiles(c).requireUnlink(directory, name.name());
+      }
+      new Quotas(c).requireNewFile(directory, parents.missing.size(), replaced, file, bytes);
     }
   }
 
@@ -119,7 +124,9 @@ public final class FileNamer {
       quotas.requireGrowth(file, growth);
     } else {
       checkQuota(
-          name, () -> new ExtentView(c).usage(file.attr()).allocatedBytes() + growth.getAsLong());
+          name,
+          file,
+          () -> new ExtentView(c).usage(file.attr()).allocatedBytes() + growth.getAsLong());
     }
   }
 
@@ -167,6 +174,7 @@ public final class FileNamer {
   /** Ends the commit of a leased file: names it and releases its lease, if either is requested. */
   public Attr finish(long inode, @Nullable Name name, boolean release) {
     Journals.committed(c, inode);
+    new PendingCharges(c).release(inode);
     if (name != null) {
       link(inode, name);
     }

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -246,6 +247,7 @@ public final class Holds {
    */
   public void keepUnlinked(InodeRow file) {
     c.putInode(new InodeRow(Attrs.links(file.attr(), 0, c.nowNs()), 0, "", ""));
+    new PendingCharges(c).chargeTo(file.parent(), file.attr().inode());
     if (writer(file.attr().inode()).isEmpty()) {
       leases.end(file.attr().inode());
     }

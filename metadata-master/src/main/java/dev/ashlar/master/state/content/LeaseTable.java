@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -106,6 +107,7 @@ public final class LeaseTable {
     if (!c.isBeingEdited(inode)) {
       dropPendingEdits(inode);
     }
+    new PendingCharges(c).release(inode);
     c.delete(Table.WRITER_POLICIES.key(inode));
     c.delete(Table.WRITER_VERSIONS.key(inode));
     c.delete(Grants.key(inode, held.epoch()));

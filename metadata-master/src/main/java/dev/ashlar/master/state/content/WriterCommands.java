@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -103,6 +104,7 @@ public final class WriterCommands {
     }
     long inode = c.nextInode();
     c.putInode(file(inode, m.mode(), m.uid(), gid, policy));
+    new PendingCharges(c).stageIn(m.policyParent(), inode);
     long epoch = leases.open(inode, client);
     List<ChunkPlace> places =
         m.chunks() == 0 ? List.of() : staging.stage(inode, epoch, 0, m.groups());

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -27,11 +28,13 @@ import java.util.List;
 public final class DirectoryEntries {
   private final Changes c;
   private final FileContents contents;
+  private final LinkedFiles linked;
   private final List<EntryChange> changed = new ArrayList<>();
 
   public DirectoryEntries(Changes c, FileContents contents) {
     this.c = c;
     this.contents = contents;
+    linked = new LinkedFiles(c);
   }
 
   /** The changes made through this object since the last call, in order. */
@@ -71,7 +74,7 @@ public final class DirectoryEntries {
     if (!directory && row.attr().links() == 0) {
       c.countNames(1, 0);
     }
-    attach(row, attr, parent, name);
+    attach(row, attr, parent, name, true);
     changed.add(new EntryChange(ChangeKind.CREATED, inode, parent, name, directory));
     touch(parent, 1, directory ? 1 : 0);
   }
@@ -138,17 +141,30 @@ public final class DirectoryEntries {
   private void renameLink(long inode, long parent, String name, long newParent, String newName) {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = Attrs.links(row.attr(), row.attr().links(), c.nowNs());
-    if (isFirst(row, parent, name)) {
-      c.putInode(new InodeRow(attr, newParent, newName, row.target()));
-    } else {
+    if (!isFirst(row, parent, name)) {
       c.delete(Table.LINKS.key(inode, parent, name));
-      c.put(Table.LINKS.key(inode, newParent, newName), new byte[0]);
-      c.putAttr(row, attr);
+      attach(row, attr, newParent, newName, parent != newParent);
+      return;
+    }
+    InodeRow moved = new InodeRow(attr, newParent, newName, row.target());
+    c.putInode(moved);
+    if (!attr.isDirectory() && attr.links() > 1 && !linked.hasQuotasOf(newParent, parent)) {
+      byte[] other = linked.successor(inode);
+      if (linked.hasQuotasOf(parent, Keys.number(other, 1))) { // it may keep the file in a quota
+        c.delete(other);
+        attach(moved, attr, Keys.number(other, 1), Keys.name(other, 2), true);
+      }
     }
   }
 
-  private void attach(InodeRow row, Attr attr, long parent, String name) {
+  /**
+   * @param checked whether the quotas above the name have admitted the file
+   */
+  private void attach(InodeRow row, Attr attr, long parent, String name, boolean checked) {
     if (row.parent() == 0) {
+      c.putInode(new InodeRow(attr, parent, name, row.target()));
+    } else if (checked && linked.takesCharge(parent, row.parent())) {
+      c.put(Table.LINKS.key(attr.inode(), row.parent(), row.name()), new byte[0]);
       c.putInode(new InodeRow(attr, parent, name, row.target()));
     } else {
       c.put(Table.LINKS.key(attr.inode(), parent, name), new byte[0]);
@@ -162,12 +178,7 @@ public final class DirectoryEntries {
       c.putAttr(row, attr);
       return;
     }
-    List<byte[]> others = c.keys(Table.LINKS.key(attr.inode()), 1);
-    if (others.isEmpty()) {
-      throw new IllegalStateException(
-          "Inode " + attr.inode() + " counts " + attr.links() + " more names but has none");
-    }
-    byte[] next = others.get(0);
+    byte[] next = linked.successor(attr.inode());
     c.delete(next);
     c.putInode(new InodeRow(attr, Keys.number(next, 1), Keys.name(next, 2), row.target()));
   }

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
+import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
@@ -87,7 +88,9 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     require(m.condition(), path.object(c), m.key());
     ProtectionGuard.requireChangeable(
         c, path.rows().get(path.names().size() - 1).attr().inode(), path.names().getLast());
-    if (target.isDirectory()) {
+    if (!target.isDirectory()) {
+      new LinkedFiles(c).requireUnlink(path.deepestDirectory(), path.names().getLast());
+    } else {
       unmark(target.inode());
       if (!isRemovable(target.inode())) {
         entries.noteAttributes(target.inode());

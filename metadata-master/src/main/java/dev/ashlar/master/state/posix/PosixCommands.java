@@ -7,6 +7,7 @@ import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
@@ -76,6 +77,7 @@ public final class PosixCommands {
         c.requireLevel(FeatureLevel.STEPWISE, "Creating a file without a name");
         dropHolds(client, m.hold().clientLease(), m.dropped());
         long inode = writers.makeUnnamed(m.file());
+        new PendingCharges(c).chargeTo(m.file().parent(), inode);
         Acls.inherit(c, m.file().parent(), inode);
         holds.register(client, m.hold(), inode);
         yield holds.hold(client, m.hold(), inode, PosixCommand.LeaseWish.IF_FREE, 0);

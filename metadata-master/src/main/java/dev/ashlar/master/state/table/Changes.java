@@ -57,6 +57,7 @@ public final class Changes extends Tables {
   private final Tables stored;
   private final CopyOnWrite writer;
   private final Map<Long, Totals> reserved = new HashMap<>();
+  private final Map<Long, PendingCharge> pendingCharges = new LinkedHashMap<>();
   private @Nullable BackupPins pins;
   private long nowNs;
   private final Function<Changes, OldRows> oldRows;
@@ -106,6 +107,11 @@ public final class Changes extends Tables {
   /** By directory, what this command has been allowed to add under quotas so far. */
   public Map<Long, Totals> reserved() {
     return reserved;
+  }
+
+  /** By inode, the changed charges. {@link #flush} stores those that still apply. */
+  public Map<Long, PendingCharge> pendingCharges() {
+    return pendingCharges;
   }
 
   /** At least the highest version of a file that a snapshot has; -1 if none has the file. */
@@ -259,26 +265,13 @@ public final class Changes extends Tables {
   }
 
   private void flushUsage() {
-    long cursor = inodes.isEmpty() && fileMaps.isEmpty() ? 0 : UsageLedger.cursor(this);
-    if (cursor == 0) {
+    if (!isBounded()) {
       return;
     }
     Set<Long> changed = new LinkedHashSet<>(inodes.keySet());
     changed.addAll(fileMaps.keySet());
-    List<UsageLedger.Change> changes = new ArrayList<>();
-    for (long inode : changed) {
-      InodeRow old = inode < before.row().nextInode() ? stored.inode(inode) : null;
-      InodeRow row = inode(inode);
-      if (old != null || row != null) {
-        FileMap oldMap = old == null || old.attr().isDirectory() ? null : stored.fileMap(inode);
-        changes.add(
-            new UsageLedger.Change(
-                inode, old, oldMap, row, fileMaps.containsKey(inode) ? fileMap(inode) : oldMap));
-      }
-    }
-    UsageLedger ledger = new UsageLedger(stored);
-    ledger.record(changes, cursor);
-    ledger.store(this);
+    changed.addAll(pendingCharges.keySet());
+    UsageUpdate.apply(this, changed, before.row().nextInode());
   }
 
   private void flushCounts(long group, Counts changed) {

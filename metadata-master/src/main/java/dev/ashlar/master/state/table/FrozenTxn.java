@@ -34,7 +34,9 @@ final class FrozenTxn implements ReadTxn {
   @Override
   public byte @Nullable [] get(byte[] key) {
     RowHistory.Saved saved =
-        RowHistory.isKept(key) ? RowHistory.seenBy(tables, key, snapshot) : null;
+        RowHistory.isKept(key) || RowHistory.isSetting(key)
+            ? RowHistory.seenBy(tables, key, snapshot)
+            : null;
     return saved == null ? live.get(key) : saved.value();
   }
 

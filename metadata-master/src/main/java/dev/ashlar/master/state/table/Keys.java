@@ -168,6 +168,12 @@ public final class Keys {
     USAGE_CURSOR(131),
     /** (directory), to its limits. */
     QUOTAS(132),
+    /** (inode), to its {@link PendingCharge}. */
+    PENDING_CHARGES(150),
+    /** (directory), to the totals of the pending charges below it. */
+    PENDING_USAGE(151),
+    /** (client, directory), to the amount by which that client may exceed the quotas there. */
+    OVERDRAFTS(152),
     /** (~id) of the pins of metadata backups. */
     BACKUP_PINS(133),
     /** (pin id, chunk, group) of chunks that only pins keep. */

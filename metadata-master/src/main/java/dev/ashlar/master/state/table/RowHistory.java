@@ -16,9 +16,10 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The earlier values of rows in INODES, ENTRIES, LINKS and XATTRS. The first change of a row after
- * a snapshot saves its value under the id of the newest snapshot. So a snapshot sees the first
- * saved value with its own id or a higher one, and otherwise the live row.
+ * The earlier values of rows in INODES, ENTRIES, LINKS and XATTRS, and from level 5 in QUOTAS and
+ * SCHEDULES. The first change of a row after a snapshot saves its value under the id of the newest
+ * snapshot. So a snapshot sees the first saved value with its own id or a higher one, and otherwise
+ * the live row.
  *
  * <p>A saved value is one byte, 0 if the row did not exist and 1 if it did, and then the row's
  * value. Keys are ended by a zero byte, which no name contains.
@@ -46,6 +47,11 @@ public final class RowHistory {
             || Table.ENTRIES.has(key)
             || Table.XATTRS.has(key)
             || Table.LINKS.has(key));
+  }
+
+  /** Whether this is the key of a quota or a schedule, which snapshots keep for a restore. */
+  static boolean isSetting(byte[] key) {
+    return Keys.hasField(key) && (Table.QUOTAS.has(key) || Table.SCHEDULES.has(key));
   }
 
   private static ByteBuffer concat(byte[] prefix, byte[] key, int more) {

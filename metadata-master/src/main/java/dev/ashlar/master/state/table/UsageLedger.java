@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +31,7 @@ public final class UsageLedger {
   private static final Totals ONE_INODE = new Totals(0, 0, 0, 1);
 
   /**
-   * The value of USAGE. An empty directory has none.
+   * The value of USAGE and of PENDING_USAGE. An empty directory has none.
    *
    * @param height at least the levels of directories below this one
    */
@@ -40,35 +41,24 @@ public final class UsageLedger {
 
   private record Cursor(long inode) {}
 
-  /** The change of one inode; a row or a map is null where it does not exist. */
-  record Change(
-      long inode,
-      @Nullable InodeRow before,
-      @Nullable FileMap oldMap,
-      @Nullable InodeRow after,
-      @Nullable FileMap newMap) {
-    boolean isDirectory() {
-      return Objects.requireNonNull(before == null ? after : before).attr().isDirectory();
-    }
+  /** What an inode itself adds to a directory, which is 0 for none. */
+  record Share(long directory, Totals totals) {}
 
-    long oldParent() {
-      return before == null ? 0 : before.parent();
-    }
-
-    long newParent() {
-      return after == null ? 0 : after.parent();
-    }
-  }
+  /** The change of one inode. */
+  record Change(long inode, boolean isDirectory, Share before, Share after) {}
 
   private final Tables stored;
+  private final Table table;
   private final Map<Long, Row> rows = new TreeMap<>();
   private final Map<Long, Long> parents = new HashMap<>();
 
   /**
    * @param stored the tables without the command's changes of inodes
+   * @param table USAGE or PENDING_USAGE
    */
-  UsageLedger(Tables stored) {
+  UsageLedger(Tables stored, Table table) {
     this.stored = stored;
+    this.table = table;
   }
 
   /** Returns 0 until the counting has begun. */
@@ -78,7 +68,16 @@ public final class UsageLedger {
   }
 
   public static Row of(Tables t, long directory) {
-    return Objects.requireNonNullElse(t.get(Row.class, Table.USAGE.key(directory)), Row.EMPTY);
+    return of(t, Table.USAGE, directory);
+  }
+
+  /** The sum of {@link PendingCharge#totals} below a directory. */
+  public static Row pending(Tables t, long directory) {
+    return of(t, Table.PENDING_USAGE, directory);
+  }
+
+  private static Row of(Tables t, Table table, long directory) {
+    return Objects.requireNonNullElse(t.get(Row.class, table.key(directory)), Row.EMPTY);
   }
 
   /** What one inode adds to the totals of its ancestors. */
@@ -94,7 +93,7 @@ public final class UsageLedger {
     if (from == COUNTED || c.unmigratedChunks(1) > 0) {
       return;
     }
-    UsageLedger ledger = new UsageLedger(c);
+    UsageLedger ledger = new UsageLedger(c, Table.USAGE);
     int limit = c.budget();
     List<Found<InodeRow>> page =
         c.page(InodeRow.class, Table.INODES.key(), Table.INODES.key(from), limit);
@@ -115,72 +114,82 @@ public final class UsageLedger {
     c.put(Table.USAGE_CURSOR.key(), new Cursor(next));
   }
 
-  void record(List<Change> changes, long cursor) {
+  UsageLedger record(List<Change> changes) {
     List<Change> moved =
         changes.stream()
-            .filter(change -> change.isDirectory() && change.oldParent() != change.newParent())
+            .filter(
+                change -> change.isDirectory && change.before.directory != change.after.directory)
             .toList();
     // In this order, each walk within a chain of new or pruned directories ends after one step.
     for (Change directory : moved.reversed()) {
-      add(directory.oldParent(), withItself(directory.inode, cursor).negated(), 0);
+      add(directory.before.directory, withItself(directory.inode, directory.before).negated(), 0);
       parents.put(directory.inode, 0L);
     }
     Map<Long, Totals> byParent = new TreeMap<>();
     for (Change file : changes) {
-      if (!file.isDirectory() && file.inode < cursor) {
-        if (file.before != null) {
-          byParent.merge(
-              file.oldParent(), charge(file.before.attr(), file.oldMap).negated(), Totals::plus);
-        }
-        if (file.after != null) {
-          byParent.merge(file.newParent(), charge(file.after.attr(), file.newMap), Totals::plus);
-        }
+      if (!file.isDirectory) {
+        byParent.merge(file.before.directory, file.before.totals.negated(), Totals::plus);
+        byParent.merge(file.after.directory, file.after.totals, Totals::plus);
       }
     }
-    byParent.forEach((parent, totals) -> add(parent, totals, 0));
+    // A pending file counts as a level, so that the height includes removed directories.
+    byParent.forEach((parent, totals) -> add(parent, totals, table == Table.USAGE ? 0 : 1));
     for (Change directory : moved.reversed()) {
-      parents.put(directory.inode, directory.newParent());
+      parents.put(directory.inode, directory.after.directory);
       add(
-          directory.newParent(),
-          withItself(directory.inode, cursor),
+          directory.after.directory,
+          withItself(directory.inode, directory.after),
           row(directory.inode).height + 1);
     }
+    return this;
   }
 
-  private Totals withItself(long directory, long cursor) {
-    return row(directory).totals.plus(directory < cursor ? ONE_INODE : Totals.NONE);
+  private Totals withItself(long directory, Share own) {
+    return row(directory).totals.plus(own.totals);
   }
 
   private Row row(long directory) {
-    return rows.computeIfAbsent(directory, _ -> of(stored, directory));
+    return rows.computeIfAbsent(directory, _ -> of(stored, table, directory));
   }
 
   /**
    * @param height the levels of directories that are added; 0 for none
    */
   private void add(long directory, Totals totals, int height) {
-    if (totals.equals(Totals.NONE) && height == 0) {
+    if (totals.equals(Totals.NONE) && (height == 0 || table != Table.USAGE)) {
       return;
     }
     int levels = height;
-    for (long at = directory; at != 0; at = parents.computeIfAbsent(at, this::storedParent)) {
+    for (long at = directory;
+        at != 0;
+        at = parents.computeIfAbsent(at, below -> parent(stored, below))) {
       Row row = row(at);
       rows.put(at, new Row(row.totals.plus(totals), Math.max(row.height, levels)));
       levels += Integer.signum(levels);
     }
   }
 
-  private long storedParent(long directory) {
-    InodeRow row = stored.inode(directory);
-    return row == null ? 0 : row.parent();
+  /** The parent of a directory, or the former one if files still count under it; else 0. */
+  public static long parent(Tables t, long directory) {
+    InodeRow row = t.inode(directory);
+    if (row != null) {
+      return row.parent();
+    }
+    PendingCharge removed = PendingCharge.of(t, directory);
+    return removed == null ? 0 : removed.directory();
+  }
+
+  /** The directories that this ledger has seen, and below which nothing counts. */
+  Stream<Long> emptied() {
+    return rows.keySet().stream().filter(directory -> row(directory).totals.equals(Totals.NONE));
   }
 
   void store(Changes c) {
     rows.forEach((directory, row) -> {
       if (row.totals.equals(Totals.NONE)) {
-        c.delete(Table.USAGE.key(directory));
+        c.delete(table.key(directory));
       } else {
-        c.put(Table.USAGE.key(directory), row);
+        c.put(table.key(directory), row);
       }
     });
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.content.ExtentEdits;
+import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Changes;
@@ -8,25 +9,26 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.SequencedMap;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -51,9 +53,11 @@ public final class Quotas {
   public record Row(long maxBytes, long maxFiles) {}
 
   private final Changes c;
+  private final PendingCharges pending;
 
   public Quotas(Changes c) {
     this.c = c;
+    pending = new PendingCharges(c);
   }
 
   MasterReply set(TreeCommand.SetQuota m) {
@@ -89,103 +93,111 @@ public final class Quotas {
   public static SequencedMap<Long, Row> above(Tables t, long directory) {
     SequencedMap<Long, Row> quotas = new LinkedHashMap<>();
     if (directory != 0 && any(t) && !isVolumeDirectory(t, directory)) {
-      for (InodeRow at = t.inode(directory); at != null; at = t.inode(at.parent())) {
+      for (long at = directory; at != 0; at = UsageLedger.parent(t, at)) {
         t.reads().count(2);
-        Row quota = t.get(Row.class, Table.QUOTAS.key(at.attr().inode()));
+        Row quota = t.get(Row.class, Table.QUOTAS.key(at));
         if (quota != null) {
-          quotas.put(at.attr().inode(), quota);
+          quotas.put(at, quota);
         }
       }
     }
     return quotas;
   }
 
-  private static Totals amount(long bytes, long inodes) {
+  static Totals amount(long bytes, long inodes) {
     return new Totals(0, bytes, 0, inodes);
-  }
-
-  private void require(Map<Long, Row> quotas, Totals added) {
-    quotas.forEach((directory, quota) -> {
-      Totals used =
-          UsageLedger.of(c, directory)
-              .totals()
-              .plus(c.reserved().getOrDefault(directory, Totals.NONE));
-      requireWithin(
-          directory, used.allocatedBytes(), added.allocatedBytes(), quota.maxBytes, "bytes");
-      requireWithin(
-          directory, used.inodes(), added.inodes(), quota.maxFiles, "files and directories");
-    });
-    quotas.keySet().forEach(directory -> c.reserved().merge(directory, added, Totals::plus));
-  }
-
-  private void requireWithin(long directory, long used, long added, long limit, String unit) {
-    if (limit != 0 && added > 0 && added > limit - used) {
-      throw new Refusal(
-          ErrorCode.NO_SPACE,
-          ErrorReason.QUOTA_EXCEEDED,
-          "",
-          ErrorReply.QUOTA_EXCEEDED
-              + ": "
-              + Inodes.path(c, directory)
-              + " has "
-              + used
-              + " of its "
-              + limit
-              + " "
-              + unit
-              + ", and cannot take "
-              + added
-              + " more. Delete files, or raise the limit with 'ashlar quota set'");
-    }
   }
 
   /** Checks a new directory entry. A name that is taken is left to the command. */
   public void requireEntry(long parent, String name, Totals added) {
-    SequencedMap<Long, Row> quotas = above(c, parent);
-    if (!quotas.isEmpty() && Inodes.entryIfValid(c, parent, name) == null) {
-      require(quotas, added);
+    List<Limit> limits = Limit.on(c, parent);
+    if (!limits.isEmpty() && Inodes.entryIfValid(c, parent, name) == null) {
+      Limit.require(c, limits, _ -> added);
     }
   }
 
   /** Checks a rename against the quotas that it enters. */
   void requireMove(long parent, long newParent, long moved, @Nullable EntryRow replaced) {
-    SequencedMap<Long, Row> quotas = above(c, newParent);
-    if (!quotas.isEmpty()) {
-      quotas.keySet().removeAll(above(c, parent).keySet());
-      require(quotas, totals(moved).plus(freed(replaced)));
+    List<Limit> limits = Limit.on(c, newParent);
+    if (!limits.isEmpty()) {
+      Set<Long> left = above(c, parent).keySet();
+      Totals added = totals(moved);
+      requireInstead(
+          limits.stream().filter(limit -> !left.contains(limit.directory())).toList(),
+          _ -> added,
+          replaced);
     }
   }
 
   /** What an inode counts, with everything below it. */
-  Totals totals(long inode) {
+  private Totals totals(long inode) {
     return UsageLedger.charge(Inodes.existing(c, inode).attr(), c.fileMap(inode))
-        .plus(UsageLedger.of(c, inode).totals());
+        .plus(UsageLedger.of(c, inode).totals())
+        .plus(amount(UsageLedger.pending(c, inode).totals().allocatedBytes(), 0));
   }
 
-  private Totals freed(@Nullable EntryRow replaced) {
+  /** A replaced file that stays open goes on counting, so it makes room only within the limit. */
+  private void requireInstead(
+      List<Limit> limits, Function<Limit, Totals> added, @Nullable EntryRow replaced) {
     Attr old = replaced == null ? null : Inodes.existing(c, replaced.inode()).attr();
-    return old == null || (!old.isDirectory() && old.links() > 1)
-        ? Totals.NONE
-        : totals(old.inode()).negated();
+    if (old == null || (!old.isDirectory() && old.links() > 1)) {
+      Limit.require(c, limits, added);
+      return;
+    }
+    Totals freed =
+        UsageLedger.charge(old, c.fileMap(old.inode()))
+            .plus(UsageLedger.of(c, old.inode()).totals());
+    long kept =
+        c.level() >= FeatureLevel.PENDING_USAGE && Holds.isHeld(c, old.inode())
+            ? freed.allocatedBytes()
+            : 0;
+    Limit.require(
+        c,
+        limits.stream().map(limit -> limit.sparing(kept)).toList(),
+        limit -> added.apply(limit).plus(freed.negated()).plus(amount(kept, 0)));
   }
 
   /**
    * Checks a file that gets its first name.
    *
    * @param directory the deepest directory of the name that exists
+   * @param file null unless it exists already, without a name
    */
   public void requireNewFile(
-      long directory, int newDirectories, @Nullable EntryRow replaced, LongSupplier bytes) {
-    SequencedMap<Long, Row> quotas = above(c, directory);
-    if (!quotas.isEmpty()) {
-      require(quotas, amount(bytes.getAsLong(), 1L + newDirectories).plus(freed(replaced)));
+      long directory,
+      int newDirectories,
+      @Nullable EntryRow replaced,
+      @Nullable InodeRow file,
+      LongSupplier bytes) {
+    List<Limit> limits = Limit.on(c, directory);
+    if (limits.isEmpty()) {
+      return;
     }
+    long size = bytes.getAsLong();
+    PendingCharge charge = file == null ? PendingCharge.in(0) : pending.of(file.attr().inode());
+    long counted = file == null ? 0 : pending.totals(charge, file).allocatedBytes();
+    List<Long> counting = Limit.on(c, charge.directory()).stream().map(Limit::directory).toList();
+    requireInstead(
+        limits.stream().map(limit -> limit.sparing(partBytes(limit.directory(), charge))).toList(),
+        limit ->
+            amount(
+                size - (counting.contains(limit.directory()) ? counted : 0), 1L + newDirectories),
+        replaced);
   }
 
-  /** Checks the next version of a file that may have a name. */
+  /** An object is not limited by the parts of uploads, which are deleted once it has its name. */
+  private long partBytes(long quota, PendingCharge object) {
+    if (object.uploads() == 0) {
+      return 0;
+    }
+    boolean containsAll = above(c, object.uploads()).containsKey(quota);
+    return Upload.bytesBelow(c, containsAll ? object.uploads() : Upload.allTo(c, quota));
+  }
+
+  /** Checks the next version of a file that gets no new name. */
   public void requireGrowth(InodeRow file, LongSupplier growth) {
-    SequencedMap<Long, Row> quotas = above(c, file.parent());
-    if (quotas.isEmpty()) {
+    List<Limit> limits = limitsOn(file);
+    if (limits.isEmpty()) {
       return;
     }
     long inode = file.attr().inode();
@@ -193,13 +205,18 @@ public final class Quotas {
     boolean journaled =
         Journals.openOf(c, inode) != null || c.bytes(Table.WRITER_VERSIONS.key(inode)) != null;
     if (!journaled || bytes > JournalFormat.MAX_BYTES) {
-      require(quotas, amount(bytes, 0));
+      pending.requireGrowth(limits, file, bytes);
     }
   }
 
   /** A journal is granted only while all that it can take fits. */
   void requireJournal(InodeRow file) {
-    require(above(c, file.parent()), amount(JournalFormat.MAX_BYTES, 0));
+    Limit.require(c, limitsOn(file), _ -> amount(JournalFormat.MAX_BYTES, 0));
+  }
+
+  private List<Limit> limitsOn(InodeRow file) {
+    return Limit.on(
+        c, file.parent() != 0 ? file.parent() : pending.of(file.attr().inode()).directory());
   }
 
   /**

@@ -115,11 +115,8 @@ public final class Schedules {
       return;
     }
     String retain = check(m).toString();
-    if (c.bytes(key) == null
-        && c.keys(Table.SCHEDULES.key(), MAX_SCHEDULES).size() == MAX_SCHEDULES) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "A cluster can have " + MAX_SCHEDULES + " schedules: remove one first");
+    if (c.bytes(key) == null) {
+      requireRoom(c);
     }
     if (c.level() < FeatureLevel.SCHEDULE_RETENTION) {
       c.put(key, new Level4Row(m.everyMs(), m.keep()));
@@ -128,6 +125,14 @@ public final class Schedules {
           key,
           new Row(
               m.everyMs(), m.keep(), retain, m.lockMs(), inodeOf(c, m.directory(), m.volume())));
+    }
+  }
+
+  static void requireRoom(Tables t) {
+    if (t.keys(Table.SCHEDULES.key(), MAX_SCHEDULES).size() == MAX_SCHEDULES) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A cluster can have " + MAX_SCHEDULES + " schedules: remove one first");
     }
   }
 

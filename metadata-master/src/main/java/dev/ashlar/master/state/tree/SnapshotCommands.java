@@ -73,6 +73,8 @@ public final class SnapshotCommands {
       case TreeCommand.SetSchedule m -> done(() -> Schedules.set(c, m));
       case TreeCommand.ConfigureSchedule m -> done(() -> Schedules.set(c, m));
       case TreeCommand.SetQuota m -> new Quotas(c).set(m);
+      case TreeCommand.Overdraw m -> Overdrafts.set(c, m);
+      case TreeCommand.RestoreSchedule m -> FrozenSettings.restoreSchedule(c, m);
     };
   }
 

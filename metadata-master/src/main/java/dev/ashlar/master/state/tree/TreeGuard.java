@@ -28,10 +28,12 @@ public final class TreeGuard {
 
   private final Changes c;
   private final Quotas quotas;
+  private final LinkedFiles links;
 
   public TreeGuard(Changes c) {
     this.c = c;
     quotas = new Quotas(c);
+    links = new LinkedFiles(c);
   }
 
   /**
@@ -70,7 +72,7 @@ public final class TreeGuard {
 
   public void renameWithWhiteout(Command.Rename m) {
     rename(m);
-    quotas.requireNewFile(m.parent(), 0, null, () -> 0);
+    quotas.requireNewFile(m.parent(), 0, null, null, () -> 0);
   }
 
   public void create(long parent, String name) {
@@ -79,12 +81,27 @@ public final class TreeGuard {
 
   public void link(Command.HardLink m) {
     InodeRow file = c.inode(m.inode());
-    if (file != null && file.attr().links() == 0) {
-      quotas.requireEntry(m.parent(), m.name(), quotas.totals(m.inode()));
+    if (file == null
+        || file.attr().isDirectory()
+        || Inodes.entryIfValid(c, m.parent(), m.name()) != null) {
+      return;
+    }
+    if (file.attr().links() == 0) {
+      long bytes = UsageLedger.charge(file.attr(), c.fileMap(m.inode())).allocatedBytes();
+      quotas.requireNewFile(m.parent(), 0, null, file, () -> bytes);
+    } else {
+      links.requireLink(file, m.parent());
     }
   }
 
+  public void unlink(long parent, String name) {
+    links.requireUnlink(parent, name);
+  }
+
   public void rename(Command.Rename m) {
+    if (!m.exchange() && !m.noReplace()) {
+      unlink(m.newParent(), m.newName());
+    }
     EntryRow source =
         m.parent() == m.newParent() ? null : Inodes.entryIfValid(c, m.parent(), m.name());
     if (source != null) {
@@ -98,9 +115,11 @@ public final class TreeGuard {
 
   private void move(long parent, long newParent, EntryRow moved, @Nullable EntryRow replaced) {
     if (moved.type() == FileType.DIRECTORY) {
-      requireDepth(newParent, 1 + UsageLedger.of(c, moved.inode()).height());
+      int pending = UsageLedger.pending(c, moved.inode()).height() - 1;
+      requireDepth(newParent, 1 + Math.max(pending, UsageLedger.of(c, moved.inode()).height()));
     }
-    quotas.requireMove(parent, newParent, moved.inode(), replaced);
+    long counted = links.apply() ? Inodes.existing(c, moved.inode()).parent() : parent;
+    quotas.requireMove(counted, newParent, moved.inode(), replaced);
   }
 
   /** Every change updates the totals of all directories above it. */

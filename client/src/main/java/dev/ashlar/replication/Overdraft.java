@@ -1,0 +1,132 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ErrorReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeReply.Totals;
+import dev.ashlar.protocol.message.TypedError;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Lets a transfer exceed the quotas of its tree until it ends, because it adds some objects before
+ * it removes or shrinks others. Only its result must fit. Below feature level 5, each step must.
+ */
+@NullMarked
+final class Overdraft implements AutoCloseable {
+  private record Use(TreeReply.Quota quota, long bytes) {}
+
+  private final AshlarFileSystem fs;
+  private final long directory;
+  private final Map<Long, Use> before;
+
+  /** Whether the usage before may itself be overdrawn, and so excuses nothing. */
+  private final boolean resumes;
+
+  private Overdraft(AshlarFileSystem fs, long directory, boolean resumes) throws AshlarException {
+    this.resumes = resumes;
+    this.fs = fs;
+    this.directory = directory;
+    before = fs.featureLevel() < FeatureLevel.PENDING_USAGE ? Map.of() : uses();
+  }
+
+  /** A restore only clones data, so it needs no bound. */
+  static Overdraft forRestore(AshlarFileSystem fs, long directory) throws AshlarException {
+    Overdraft overdraft = new Overdraft(fs, directory, false);
+    overdraft.set(Long.MAX_VALUE, Long.MAX_VALUE);
+    return overdraft;
+  }
+
+  /** A receive keeps at most the present tree beside its result, and a directory for that. */
+  static Overdraft forReceive(AshlarFileSystem fs, long directory, boolean resumes)
+      throws AshlarException {
+    Overdraft overdraft = new Overdraft(fs, directory, resumes);
+    Totals tree = overdraft.before.isEmpty() ? null : fs.quotas().usage(directory, false).totals();
+    if (tree != null) {
+      overdraft.set(tree.allocatedBytes(), tree.inodes() + 1);
+    }
+    return overdraft;
+  }
+
+  /** Whether the tree has quotas that this client may exceed. */
+  boolean isOpen() {
+    return !before.isEmpty();
+  }
+
+  private void set(long bytes, long files) throws AshlarException {
+    if (isOpen()) {
+      fs.quotas().overdraw(directory, bytes, files);
+    }
+  }
+
+  /** The quotas above and in the tree, with the bytes of their files that have a name. */
+  private Map<Long, Use> uses() throws AshlarException {
+    List<TreeReply.Quota> all = fs.quotas().list();
+    Set<Long> inside =
+        fs.snapshots()
+            .locate(directory, all.stream().mapToLong(TreeReply.Quota::directory).toArray())
+            .keySet();
+    List<TreeReply.Quota> quotas = new ArrayList<>(fs.quotas().usage(directory, false).quotas());
+    all.stream().filter(quota -> inside.contains(quota.directory())).forEach(quotas::add);
+    List<TreeReply.PendingUsage> pending = fs.quotas().pending(quotas);
+    Map<Long, Use> uses = new LinkedHashMap<>();
+    for (int i = 0; i < quotas.size(); i++) {
+      TreeReply.Quota quota = quotas.get(i);
+      long bytes =
+          quota.used().allocatedBytes()
+              - pending.get(i).unnamedBytes()
+              - pending.get(i).uploadBytes();
+      uses.put(quota.directory(), new Use(quota, bytes));
+    }
+    return uses;
+  }
+
+  /** Fails with NO_SPACE if the transfer has grown a tree beyond its quota. */
+  void requireFit() throws AshlarException {
+    for (Use now : before.isEmpty() ? List.<Use>of() : uses().values()) {
+      TreeReply.Quota quota = now.quota;
+      Use old = before.getOrDefault(quota.directory(), now);
+      requireFit(quota, old.bytes, now.bytes, quota.maxBytes(), "bytes");
+      requireFit(
+          quota,
+          old.quota.used().inodes(),
+          quota.used().inodes(),
+          quota.maxFiles(),
+          "files and directories");
+    }
+  }
+
+  private void requireFit(TreeReply.Quota quota, long old, long now, long limit, String unit)
+      throws AshlarException {
+    if (limit != 0 && now > limit && (resumes || now > old)) {
+      throw new TypedError(
+              ErrorCode.NO_SPACE,
+              ErrorReply.QUOTA_EXCEEDED
+                  + ": "
+                  + quota.path()
+                  + " would have "
+                  + now
+                  + " "
+                  + unit
+                  + ", but its limit is "
+                  + limit
+                  + ". Raise the limit with 'ashlar quota set'",
+              ErrorReason.QUOTA_EXCEEDED,
+              "")
+          .exception();
+    }
+  }
+
+  @Override
+  public void close() throws AshlarException {
+    set(0, 0);
+  }
+}

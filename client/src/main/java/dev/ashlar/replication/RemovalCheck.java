@@ -1,0 +1,155 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the directories of a tree that the masters would refuse to remove, before anything is
+ * removed. The masters decide in the end, so a concurrent change can still stop a removal midway.
+ */
+@NullMarked
+final class RemovalCheck {
+  private static final int WRITE_AND_SEARCH = 3;
+
+  private final AshlarFileSystem fs;
+  private final @Nullable PeerIdentity identity;
+
+  /** By directory, why it must stay. */
+  private final Map<Long, String> obstacles = new LinkedHashMap<>();
+
+  private final boolean guarded;
+
+  RemovalCheck(AshlarFileSystem fs) throws AshlarException {
+    this.fs = fs;
+    Credentials credentials = fs.credentials();
+    identity = credentials == null ? null : credentials.identity();
+    int level = fs.featureLevel();
+    guarded = level >= FeatureLevel.GUARDS;
+    if (level >= FeatureLevel.STEPWISE) {
+      for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
+        obstacles.putIfAbsent(
+            snapshot.directory(),
+            snapshot.path()
+                + " would be removed, but has the snapshot '"
+                + snapshot.name()
+                + "': remove its snapshots first");
+      }
+    }
+    if (guarded && identity != null && identity.role() != IdentityRole.ADMIN) {
+      for (TreeReply.Quota quota : fs.quotas().list()) {
+        obstacles.putIfAbsent(
+            quota.directory(),
+            "This would remove "
+                + quota.path()
+                + ", which has a quota: have an admin remove that first, with 'ashlar quota rm'");
+      }
+    }
+    if (guarded && uid() != 0) {
+      for (TreeReply.Schedule schedule : fs.snapshots().schedules()) {
+        obstacles.putIfAbsent(
+            schedule.directory(),
+            "This would remove "
+                + schedule.path()
+                + ", which has a snapshot schedule that only credentials without a uid can end");
+      }
+    }
+  }
+
+  private int uid() {
+    return identity == null ? 0 : Caller.of(identity).uid();
+  }
+
+  /**
+   * Fails with NOT_EMPTY or PERMISSION unless a directory can be removed with all that is in it.
+   */
+  void requireTree(long directory) throws AshlarException {
+    if (identity == null || !Caller.of(identity).isRestricted()) {
+      requirePart(directory, 0, _ -> false);
+      return;
+    }
+    long parent = fs.lookup(directory, "..").inode();
+    fs.checkAccess(parent, WRITE_AND_SEARCH);
+    Deque<TreeReply.Located> left =
+        new ArrayDeque<>(List.of(new TreeReply.Located(".", fs.getattr(directory))));
+    while (!left.isEmpty()) {
+      TreeReply.Located next = left.pop();
+      try {
+        requireDirectory(next.path(), next.attr());
+        for (String after = ""; after != null && next.attr().size() > 0; ) {
+          MasterReply.Entries page = fs.readdir(next.attr().inode(), after, TreeRequest.PAGE);
+          page.entries().stream()
+              .filter(entry -> entry.attr().isDirectory())
+              .forEach(entry ->
+                  left.push(new TreeReply.Located(next.path() + "/" + entry.name(), entry.attr())));
+          after = page.more() ? page.entries().getLast().name() : null;
+        }
+      } catch (AshlarException e) {
+        if (!e.isMissing(next.attr().inode())) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Policies and permissions have no index, so limited credentials need a walk. */
+  private void requireDirectory(String path, Attr attr) throws AshlarException {
+    requireNoObstacle(attr.inode());
+    if (guarded && !attr.policy().isEmpty() && uid() != 0 && uid() != attr.uid()) {
+      throw new AshlarException(
+          ErrorCode.NOT_EMPTY,
+          "This would remove "
+              + path
+              + " in the tree, which has a policy that only its owner can remove");
+    }
+    if (attr.size() > 0) {
+      fs.checkAccess(attr.inode(), WRITE_AND_SEARCH);
+    }
+  }
+
+  /**
+   * Like {@link #requireTree}, for credentials without a uid.
+   *
+   * @param live the top of what may be removed
+   * @param kept a frozen tree whose directories stay, or 0
+   * @param skipped the paths below the top that stay too
+   */
+  void requirePart(long live, long kept, Predicate<String> skipped) throws AshlarException {
+    long[] directories = obstacles.keySet().stream().mapToLong(Long::longValue).toArray();
+    Map<Long, TreeReply.Located> removed = new HashMap<>(fs.snapshots().locate(live, directories));
+    removed.values().removeIf(directory -> skipped.test(directory.path()));
+    if (kept != 0) {
+      removed.keySet().removeAll(fs.snapshots().locate(kept, directories).keySet());
+    }
+    for (long directory : directories) {
+      if (removed.containsKey(directory)) {
+        requireNoObstacle(directory);
+      }
+    }
+  }
+
+  private void requireNoObstacle(long directory) throws AshlarException {
+    String obstacle = obstacles.get(directory);
+    if (obstacle != null) {
+      throw new AshlarException(ErrorCode.NOT_EMPTY, obstacle);
+    }
+  }
+}

@@ -1,0 +1,84 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Gives a restored directory the quota and the schedule that it had in the snapshot. It replaces
+ * neither, because an administrator has chosen the present one.
+ *
+ * @param notices receives a sentence for each setting that comes back or cannot
+ */
+@NullMarked
+record SettingsRestorer(
+    AshlarFileSystem fs, TreeReply.Snapshot snapshot, Consumer<String> notices) {
+  private static final String SCHEDULED_PREFIX = "auto-";
+
+  void restore(long directory, String path, TreeReply.FrozenSettings old) throws AshlarException {
+    if (old.maxBytes() != 0 || old.maxFiles() != 0) {
+      restoreQuota(directory, path, old);
+    }
+    if (old.scheduled()
+        && fs.snapshots().schedules().stream().noneMatch(now -> now.directory() == directory)) {
+      restoreSchedule(directory, path, old);
+    }
+  }
+
+  private void restoreQuota(long directory, String path, TreeReply.FrozenSettings old)
+      throws AshlarException {
+    String limits = "--bytes " + limit(old.maxBytes()) + " --files " + limit(old.maxFiles());
+    for (TreeReply.Quota now : fs.quotas().usage(directory, false).quotas()) {
+      if (now.directory() == directory) {
+        if (now.maxBytes() != old.maxBytes() || now.maxFiles() != old.maxFiles()) {
+          notices.accept(path + " keeps its present quota. In the snapshot it had " + limits);
+        }
+        return;
+      }
+    }
+    try {
+      fs.quotas().set(directory, old.maxBytes(), old.maxFiles());
+      notices.accept(path + " has its quota again");
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.PERMISSION) {
+        throw e;
+      }
+      notices.accept(
+          "The quota of "
+              + path
+              + " was not restored: an admin can do that with 'ashlar quota set' and "
+              + limits);
+    }
+  }
+
+  private static String limit(long value) {
+    return value == 0 ? "none" : Long.toString(value);
+  }
+
+  private void restoreSchedule(long directory, String path, TreeReply.FrozenSettings old)
+      throws AshlarException {
+    String refused = "The snapshot schedule of " + path + " was not restored: ";
+    if (fs.snapshots().list(directory).stream()
+        .anyMatch(
+            later -> later.id() > snapshot.id() && later.name().startsWith(SCHEDULED_PREFIX))) {
+      notices.accept(
+          refused
+              + "it might remove snapshots that a later schedule has kept. See 'ashlar snapshot schedule'");
+      return;
+    }
+    try {
+      fs.snapshots().restoreSchedule(directory, old.directory());
+      notices.accept(path + " has its snapshot schedule again");
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.PERMISSION
+          && e.code() != ErrorCode.TOO_LARGE
+          && e.code() != ErrorCode.EXISTS) {
+        throw e;
+      }
+      notices.accept(refused + e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,100 @@
+package dev.ashlar.master.query;
+
+import dev.ashlar.master.state.table.BackupPins;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.Upload;
+import dev.ashlar.protocol.message.Attr;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** Tells the writer to a full cluster what holds the space, and what would free it. */
+@NullMarked
+public final class SpaceHolders {
+  /** The root of an S3 gateway is looked for in so many entries of the root directory. */
+  private static final int EXAMINED_ENTRIES = 256;
+
+  private static final int EXAMINED_LOCKS = 16_384;
+
+  private final List<String> holders = new ArrayList<>();
+
+  private SpaceHolders() {}
+
+  /** A sentence to append to an error; empty until the masters have counted the files. */
+  public static String describe(Tables t) {
+    if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
+      return "";
+    }
+    long named = allocated(t, Attr.ROOT);
+    long uploads =
+        Stream.concat(
+                Stream.of(Attr.ROOT),
+                t
+                    .page(
+                        EntryRow.class,
+                        Table.ENTRIES.key(Attr.ROOT),
+                        Table.ENTRIES.key(Attr.ROOT),
+                        EXAMINED_ENTRIES)
+                    .stream()
+                    .map(entry -> entry.row().inode()))
+            .mapToLong(root -> allocated(t, Upload.area(t, root)))
+            .sum();
+
+    SpaceHolders all = new SpaceHolders();
+    all.add(named - uploads, "files, volumes and volume snapshots (delete some)");
+    all.add(
+        t.cluster().dataBytes() - named,
+        "open files without a name (end the programs that have them open)");
+    all.add(uploads, "unfinished S3 uploads (abort them)");
+    long locked = lockedBytes(t);
+    all.add(
+        SnapshotRow.head(t).heldBytes() - locked,
+        "snapshots (see 'ashlar snapshot list', and remove some)");
+    all.add(locked, "locked snapshots (wait until their locks end)");
+    all.add(
+        BackupPins.all(t).stream().mapToLong(BackupPins.Pin::bytes).sum(),
+        "deleted data that metadata backups pin (a full cluster frees it by itself)");
+    return all.holders.isEmpty()
+        ? ". Writes in progress hold the space, until they end"
+        : ". Besides writes in progress, and before encoding, " + String.join("; ", all.holders);
+  }
+
+  private static long lockedBytes(Tables t) {
+    return t
+        .page(
+            ProtectionRow.class,
+            Table.SNAPSHOT_PROTECTIONS.key(),
+            Table.SNAPSHOT_PROTECTIONS.key(),
+            EXAMINED_LOCKS)
+        .stream()
+        .filter(found -> found.row().lock() != null)
+        .map(found -> ProtectionRow.Target.of(found.key()))
+        .map(target -> SnapshotRow.byName(t, target.directory(), target.name()))
+        .mapToLong(snapshot -> snapshot == null ? 0 : snapshot.heldBytes())
+        .sum();
+  }
+
+  private static long allocated(Tables t, long directory) {
+    return UsageLedger.of(t, directory).totals().allocatedBytes();
+  }
+
+  private void add(long bytes, String holder) {
+    if (bytes >= 1 << 20) {
+      boolean large = bytes >= 1 << 30;
+      holders.add(
+          String.format(
+              Locale.ROOT,
+              "%.1f %s are in %s",
+              bytes / (double) (1 << (large ? 30 : 20)),
+              large ? "GiB" : "MiB",
+              holder));
+    }
+  }
+}

@@ -1,0 +1,51 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.message.TreeReply.Totals;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a file counts against quotas beyond the data that it has under a name: all its data while it
+ * has no name, and the bytes that its writer has not committed. A removed directory keeps such a
+ * row, which leads to its former parent, while files count under it. Fields may only be appended.
+ *
+ * @param directory where it counts while it has no name
+ * @param replacedBytes the existing data that it will overwrite or replace, and that counts already
+ * @param uploads if it is assembled from the parts of an S3 upload, the directory of all uploads
+ */
+@NullMarked
+public record PendingCharge(long directory, long reservedBytes, long replacedBytes, long uploads) {
+  /** The {@link #replacedBytes} until the writer states them. */
+  public static final long UNKNOWN = Long.MAX_VALUE;
+
+  public static PendingCharge in(long directory) {
+    return new PendingCharge(directory, 0, 0, 0);
+  }
+
+  public PendingCharge reserving(long bytes, long replaced) {
+    return new PendingCharge(directory, bytes, replaced, uploads);
+  }
+
+  public static @Nullable PendingCharge of(Tables t, long inode) {
+    return t instanceof Changes c && c.pendingCharges().containsKey(inode)
+        ? c.pendingCharges().get(inode)
+        : t.get(PendingCharge.class, Table.PENDING_CHARGES.key(inode));
+  }
+
+  /** The directory under which the file counts. */
+  public long home(InodeRow file) {
+    return file.parent() == 0 ? directory : file.parent();
+  }
+
+  /**
+   * Its share of PENDING_USAGE. The {@code bytes} are all that is pending, and the {@code
+   * allocatedBytes} those that replace nothing, which count against the quotas.
+   */
+  public Totals totals(InodeRow file, @Nullable FileMap map) {
+    long bytes = reservedBytes + (file.parent() == 0 && map != null ? map.totals().bytes() : 0);
+    return new Totals(bytes, Math.max(0, bytes - replacedBytes), 1, 1);
+  }
+}

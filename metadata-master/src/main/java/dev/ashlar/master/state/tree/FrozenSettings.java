@@ -1,0 +1,96 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Subtree;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** The quotas and schedules that directories had in a snapshot. */
+@NullMarked
+public final class FrozenSettings {
+  private static final int PAGE = TreeRequest.PAGE / 10;
+
+  private FrozenSettings() {}
+
+  /**
+   * Answers {@link TreeRequest.ListFrozenSettings}.
+   *
+   * @param characters the page ends once its paths are this long
+   */
+  public static TreeReply.FrozenSettingsPage page(Subtree tree, long after, int characters) {
+    Tables t = tree.tables();
+    List<Long> directories =
+        Stream.of(Table.QUOTAS, Table.SCHEDULES)
+            .flatMap(
+                table -> t.keysFrom(table.key(), table.key(Math.max(0, after) + 1), PAGE).stream())
+            .map(key -> Keys.number(key, 0))
+            .sorted()
+            .limit(PAGE)
+            .toList();
+    List<TreeReply.FrozenSettings> found = new ArrayList<>();
+    long left = characters;
+    for (long directory : directories.stream().distinct().toList()) {
+      String path = tree.path(directory);
+      if (path != null) {
+        Quotas.Row quota =
+            Objects.requireNonNullElse(
+                t.get(Quotas.Row.class, Table.QUOTAS.key(directory)), new Quotas.Row(0, 0));
+        found.add(
+            new TreeReply.FrozenSettings(
+                tree.id(directory),
+                path,
+                quota.maxBytes(),
+                quota.maxFiles(),
+                t.bytes(Table.SCHEDULES.key(directory, "")) != null));
+        left -= path.length();
+      }
+      if (left < 0) {
+        return new TreeReply.FrozenSettingsPage(found, directory);
+      }
+    }
+    return new TreeReply.FrozenSettingsPage(
+        found, directories.size() < PAGE ? 0 : directories.getLast());
+  }
+
+  /** Copies the row as a whole, and never replaces one, so that no retention is lowered. */
+  static MasterReply restoreSchedule(Changes c, TreeCommand.RestoreSchedule m) {
+    c.requireLevel(FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
+    Inodes.directory(c, m.directory());
+    byte[] key = Table.SCHEDULES.key(m.directory(), "");
+    if (c.bytes(key) != null) {
+      throw new Refusal(
+          ErrorCode.EXISTS, Inodes.path(c, m.directory()) + " has a schedule already");
+    }
+    SnapshotRow snapshot = SnapshotRow.bySlot(c, SnapshotIds.slot(m.frozen()));
+    Subtree tree = snapshot == null ? null : c.subtree(snapshot, snapshot.directory());
+    long old = SnapshotIds.inode(m.frozen());
+    byte[] row =
+        tree == null || !tree.contains(old)
+            ? null
+            : tree.tables().bytes(Table.SCHEDULES.key(old, ""));
+    if (row == null) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND,
+          "The snapshot is gone, or has no schedule for " + Inodes.path(c, m.directory()));
+    }
+    Schedules.requireRoom(c);
+    c.put(key, row);
+    return new MasterReply.Done();
+  }
+}

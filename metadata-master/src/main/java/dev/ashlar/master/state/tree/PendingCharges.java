@@ -1,0 +1,166 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.PendingCharge;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
+import dev.ashlar.protocol.message.ExtentCommand.Reservation;
+import dev.ashlar.protocol.message.TreeReply.Totals;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Keeps the {@link PendingCharge} of each file. The charge of a file without a name ends when it is
+ * named or deleted, and a reservation with the next commit or with the lease. A writer that dies
+ * loses its lease and its holds, and so its charges.
+ */
+@NullMarked
+public record PendingCharges(Changes c) {
+  /** A writer keeps so many staged chunks empty. */
+  private static final int SPARE_CHUNKS = 4;
+
+  /** A quota is near if fewer allocations of the requested size would fill it. */
+  private static final int NEAR_REQUESTS = 64;
+
+  /** A low estimate for a chunk of a writer that does not stream. */
+  private static final long BUFFERED_CHUNK_BYTES = 1 << 20;
+
+  /** Lets a file without a name count under a directory, or nowhere for 0. */
+  public void chargeTo(long directory, long inode) {
+    if (directory != 0 && c.level() >= FeatureLevel.PENDING_USAGE) {
+      PendingCharge old = of(inode);
+      c.pendingCharges()
+          .put(
+              inode,
+              PendingCharge.in(directory).reserving(old.reservedBytes(), old.replacedBytes()));
+    }
+  }
+
+  /** Like {@link #chargeTo}, for a new file that may replace another when it gets its name. */
+  public void stageIn(long directory, long inode) {
+    if (directory != 0 && c.level() >= FeatureLevel.PENDING_USAGE) {
+      c.pendingCharges()
+          .put(inode, PendingCharge.in(directory).reserving(0, PendingCharge.UNKNOWN));
+    }
+  }
+
+  /**
+   * Notes a clone into a staged file. Returns whether its source is a part, which counts already.
+   */
+  public boolean assemble(InodeRow file, long source) {
+    long inode = file.attr().inode();
+    InodeRow part = isStaged(file) ? c.inode(source) : null;
+    Upload upload = part == null ? null : Upload.in(c, part.parent());
+    if (upload != null) {
+      c.pendingCharges()
+          .put(
+              inode,
+              new PendingCharge(of(inode).directory(), 0, PendingCharge.UNKNOWN, upload.area()));
+    }
+    return upload != null;
+  }
+
+  /**
+   * Checks and stores the reservation of a writer. Returns whether it is near a quota, and so gets
+   * only one chunk.
+   */
+  public boolean reserve(AllocateChunks m) {
+    InodeRow file =
+        c.level() >= FeatureLevel.PENDING_USAGE && Quotas.any(c) ? c.inode(m.inode()) : null;
+    if (file == null) {
+      return false;
+    }
+    PendingCharge old = of(m.inode());
+    List<Limit> limits = Limit.on(c, old.home(file));
+    if (limits.stream().allMatch(limit -> limit.quota().maxBytes() == 0)) {
+      return false;
+    }
+    if (m.reservation() == null
+        && m.allocation().count() == 0
+        && old.replacedBytes() != PendingCharge.UNKNOWN) {
+      return false; // it only discards chunks, and its stated reservation stays
+    }
+    long chunkBytes = Inodes.policy(file.attr().policy()).chunkBytes();
+    boolean near =
+        limits.stream()
+            .anyMatch(
+                limit -> limit.isReachedBy(c, NEAR_REQUESTS * chunkBytes * m.allocation().count()));
+    int chunks =
+        (near ? Math.min(1, m.allocation().count()) : m.allocation().count())
+            - m.discardSlots().length;
+    Reservation wanted =
+        m.reservation() == null ? estimate(file, old, chunks, chunkBytes) : m.reservation();
+    PendingCharge next =
+        old.reserving(
+            Math.clamp(wanted.bytes(), 0, Limit.MAX_AMOUNT), Math.max(0, wanted.replacedBytes()));
+    require(limits, totals(old, file), totals(next, file));
+    c.pendingCharges().put(m.inode(), next);
+    return near;
+  }
+
+  /**
+   * For writers before 0.5.0. One that streams a new file fills each chunk before it asks for the
+   * next. The others may send less in each.
+   */
+  private Reservation estimate(InodeRow file, PendingCharge old, int chunks, long chunkBytes) {
+    long each =
+        isStaged(file) && file.attr().version() == 0
+            ? chunkBytes
+            : Math.min(chunkBytes, BUFFERED_CHUNK_BYTES);
+    boolean beyondSpares =
+        c.keys(Table.STAGED.key(file.attr().inode()), SPARE_CHUNKS + 1).size() > SPARE_CHUNKS;
+
+    return new Reservation(
+        beyondSpares ? old.reservedBytes() + chunks * each : 0, PendingCharge.UNKNOWN);
+  }
+
+  /** Checks a commit or a clone that adds bytes to a file and gives it no name. */
+  void requireGrowth(List<Limit> limits, InodeRow file, long growth) {
+    PendingCharge old = of(file.attr().inode());
+    Totals before = totals(old, file);
+    if (file.parent() != 0) {
+      Limit.require(c, limits, _ -> Quotas.amount(growth - before.allocatedBytes(), 0));
+    } else {
+      require(limits, before, totals(old.reserving(growth, replacedAfterCommit(file, old)), file));
+    }
+  }
+
+  private void require(List<Limit> limits, Totals before, Totals after) {
+    Totals added = after.plus(before.negated());
+    Limit.require(c, limits, _ -> Quotas.amount(added.allocatedBytes(), 0));
+    for (Limit limit : limits) {
+      limit.requireReplacing(c, Math.min(added.bytes(), added.bytes() - added.allocatedBytes()));
+    }
+  }
+
+  /** Ends the reservation of a file. */
+  public void release(long inode) {
+    PendingCharge old = c.level() >= FeatureLevel.PENDING_USAGE ? PendingCharge.of(c, inode) : null;
+    InodeRow file = old == null ? null : c.inode(inode);
+    if (old != null && file != null) {
+      c.pendingCharges().put(inode, old.reserving(0, replacedAfterCommit(file, old)));
+    }
+  }
+
+  private long replacedAfterCommit(InodeRow file, PendingCharge charge) {
+    return isStaged(file) ? charge.replacedBytes() : 0;
+  }
+
+  private boolean isStaged(InodeRow file) {
+    return file.parent() == 0 && !Holds.isHeld(c, file.attr().inode());
+  }
+
+  /** The charge of a file, which is empty if it has none. */
+  PendingCharge of(long inode) {
+    return Objects.requireNonNullElse(PendingCharge.of(c, inode), PendingCharge.in(0));
+  }
+
+  Totals totals(PendingCharge charge, InodeRow file) {
+    return charge.totals(file, c.fileMap(file.attr().inode()));
+  }
+}

@@ -1,0 +1,35 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.TreeReply.PendingUsage;
+import dev.ashlar.protocol.message.TreeReply.Totals;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * What counts against the quota of a directory.
+ *
+ * @param replacingBytes pending bytes that do not count, because the data that they replace does
+ */
+@NullMarked
+public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) {
+  public static QuotaUse of(Tables t, long directory) {
+    Totals named = UsageLedger.of(t, directory).totals();
+    if (t.level() < FeatureLevel.PENDING_USAGE) {
+      return new QuotaUse(named, PendingUsage.NONE, 0);
+    }
+    t.reads().count(6);
+    long uploads = Upload.allTo(t, directory);
+    Totals unnamed = UsageLedger.pending(t, directory).totals();
+    Totals all = unnamed.plus(UsageLedger.pending(t, uploads).totals());
+    return new QuotaUse(
+        named,
+        new PendingUsage(unnamed.allocatedBytes(), Upload.bytesBelow(t, uploads)),
+        all.bytes() - all.allocatedBytes());
+  }
+
+  public Totals total() {
+    return named.plus(Quotas.amount(pending.unnamedBytes() + pending.uploadBytes(), 0));
+  }
+}
