@@ -2,6 +2,7 @@ package dev.ashlar.csi;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
@@ -13,6 +14,7 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /** Block volumes. */
 @NullMarked
 record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
+  private static final int DETACH_POLLS = 20;
+  private static final long POLL_NS = 200_000_000;
+
   BlockStorage(AshlarFileSystem fs) {
     this(fs, new Volumes(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
   }
@@ -71,6 +76,23 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   public void delete(Id volume) throws AshlarException {
     if (file(volume).isPresent()) {
       volumes.remove(volume.volumeName());
+    }
+  }
+
+  /** A gateway keeps the volume for a moment after its last client, so this waits for that. */
+  @Override
+  public void requireDeletable(Id volume) throws AshlarException {
+    VolumeInfo info = info(volume).orElse(null);
+    for (int polls = 0;
+        info != null && (!info.clients().isEmpty() || info.servedBy() != null);
+        polls++) {
+      if (!info.clients().isEmpty() || polls == DETACH_POLLS) {
+        String user =
+            info.clients().isEmpty() ? info.servedBy() : info.clients().getFirst().gateway();
+        throw new AshlarException(ErrorCode.LEASE_LOST, volume + " is still attached to " + user);
+      }
+      LockSupport.parkNanos(POLL_NS);
+      info = info(volume).orElse(null);
     }
   }
 

@@ -97,6 +97,13 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
     }
   }
 
+  @Override
+  public void requireDeletable(Id volume) throws IOException {
+    if (Records.find(fs, path(volume)).isPresent()) {
+      trees().requireRemovableBelow(inode(volume));
+    }
+  }
+
   private void deleteUnfinished(Id volume) throws IOException {
     Attr left = Records.find(fs, UNFINISHED + "/" + volume.name()).orElse(null);
     if (left != null) {

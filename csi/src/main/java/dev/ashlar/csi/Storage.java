@@ -30,6 +30,9 @@ interface Storage {
   /** For a volume without snapshots. Also removes what an interrupted creation has left. */
   void delete(Id volume) throws IOException;
 
+  /** Fails if anything but the volume's own snapshots would stop {@link #delete}. */
+  void requireDeletable(Id volume) throws IOException;
+
   /** Ends the snapshot schedule that an administrator may have set. */
   void unschedule(Id volume) throws IOException;
 

@@ -19,7 +19,6 @@ import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.csi.v1.VolumeResponse;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.volume.VolumeInfo;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -162,6 +161,7 @@ record VolumeService(Cluster cluster) {
     Id id = Id.ofVolume(request.getId()).orElse(null);
     if (id != null) {
       requireDetached(id);
+      cluster.storage(id).requireDeletable(id);
       var _ = cluster.deleted().putIfAbsent(id.toString(), NONE);
       if (cluster.volumes().get(id.key()).filter(record -> idOf(record).equals(id)).isPresent()) {
         cluster.volumes().remove(id.key());
@@ -180,13 +180,7 @@ record VolumeService(Cluster cluster) {
 
   private void requireDetached(Id id) throws IOException {
     Optional<String> user = cluster.attachments().get(id.toString());
-    if (user.isEmpty() && id.kind() == Id.Kind.BLOCK) {
-      user =
-          cluster
-              .blocks()
-              .info(id)
-              .flatMap(info -> info.clients().stream().map(VolumeInfo.Client::gateway).findAny());
-    }
+
     if (user.isPresent()) {
       throw Refusals.of(Status.FAILED_PRECONDITION, id + " is still attached to " + user.get());
     }

@@ -194,6 +194,21 @@ class ControllerTest {
     } finally {
       gateway.stopBackgroundWork();
     }
+    try (var _ = new BlockStorage(fs).volumes().attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    }
+    new Cluster(fs).collectAll();
+    assertEquals(2 * MIB, csi.expand(id, 2 * MIB));
+    csi.delete(id);
+  }
+
+  @Test
+  void claimWithSnapshotsOfASubdirectoryIsNotDeleted() throws IOException {
+    String id = csi.create("v", Driver.capability("shared"), MIB, "");
+    long inner = fs.mkdirs(pathOf(id) + "/inner", 0755).inode();
+    fs.snapshots().create(inner, "s");
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    fs.snapshots().delete(inner, "s");
     new Cluster(fs).collectAll();
     assertEquals(2 * MIB, csi.expand(id, 2 * MIB));
     csi.delete(id);

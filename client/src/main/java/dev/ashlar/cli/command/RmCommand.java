@@ -16,6 +16,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,10 @@ public final class RmCommand implements CliCommand {
 
   @Override
   public String details() {
-    return "Space is reclaimed in the background. Symbolic links are removed, never followed.";
+    return """
+    Space is reclaimed in the background. Symbolic links are removed, never followed.
+    If any tree has a directory that must stay, for example for its snapshots, nothing is removed.
+    """;
   }
 
   @Override
@@ -77,6 +81,7 @@ public final class RmCommand implements CliCommand {
         Progress progress = Progress.start("rm", in.terminal())) {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar rm: " + sentence));
       Removal removal = new Removal(connection.files(), tasks, progress);
+      removal.requireAllRemovable(paths, in.has("r"));
       for (String path : paths) {
         tasks.guard(path, () -> removal.operand(path, in.has("r"), in.has("f")));
       }
@@ -91,6 +96,35 @@ public final class RmCommand implements CliCommand {
    */
   record Removal(RemoteFiles files, Tasks tasks, Progress progress)
       implements TreeWalk.Visitor<Long> {
+    /**
+     * Refuses before anything is removed. Other faults of an operand are left to {@link #operand}.
+     */
+    void requireAllRemovable(List<String> operands, boolean recursive) throws IOException {
+      List<Long> trees = new ArrayList<>();
+      for (String operand : operands) {
+        MasterReply.Resolved r;
+        try {
+          r = files.resolve(Paths.normalize(operand), false);
+        } catch (AshlarException e) {
+          if (e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT) {
+            throw e;
+          }
+          continue;
+        }
+        if (r.attr().inode() != Attr.ROOT) {
+          files.protectVolumes(r.parent(), r.name());
+          if (recursive && r.attr().isDirectory()) {
+            trees.add(r.attr().inode());
+          }
+        }
+      }
+      try {
+        files.requireRemovable(trees);
+      } catch (AshlarException e) {
+        throw new AshlarException(e.code(), e.getMessage() + ". Nothing was removed", e);
+      }
+    }
+
     void operand(String operand, boolean recursive, boolean force) throws IOException {
       String path = Paths.normalize(operand);
       if (path.equals("/")) {

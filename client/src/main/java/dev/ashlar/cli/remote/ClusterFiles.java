@@ -10,9 +10,11 @@ import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Trees;
 import java.util.Iterator;
 import java.util.List;
 
@@ -113,6 +115,11 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public FileReader reader(String path, boolean followLast) throws AshlarException {
     return fs.reader(path, followLast);
+  }
+
+  @Override
+  public void requireRemovable(List<Long> directories) throws AshlarException {
+    new Trees(fs, RealWorld.INSTANCE).requireRemovable(directories);
   }
 
   @Override

@@ -55,6 +55,9 @@ public interface RemoteFiles extends RemoteNames {
    */
   default void protectVolumes(long parent, String name) throws AshlarException {}
 
+  /** Call before trees are removed; see {@link dev.ashlar.replication.Trees#requireRemovable}. */
+  default void requireRemovable(List<Long> directories) throws AshlarException {}
+
   Attr mkdir(long parent, String name, int mode) throws AshlarException;
 
   void unlink(long parent, String name) throws AshlarException;
