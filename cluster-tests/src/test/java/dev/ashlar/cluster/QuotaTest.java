@@ -187,9 +187,11 @@ class QuotaTest {
     put("/source/b", 100_000);
     replicator.round(false, true);
 
+    List<String> received = describe(source);
     fs.unlink(source, "b");
     put("/source/c", 100_001);
     exceeds(() -> replicator.round(false, true));
+    assertEquals(received, describe(copy));
 
     fs.quotas().set(copy, 100_001, 1);
     replicator.round(false, true);
