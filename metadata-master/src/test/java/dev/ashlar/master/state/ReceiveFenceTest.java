@@ -64,8 +64,15 @@ final class ReceiveFenceTest {
     w.nowNs += Duration.ofMinutes(61).toNanos();
     created(snapshot(top, "auto-1", 0));
     w.nowNs += Duration.ofDays(1).toNanos();
+    created(snapshot(top, "auto-old-transfer", 0));
+    w.nowNs += Duration.ofDays(1).toNanos();
+    created(snapshot(copy, "done", marker));
+    marker = created(snapshot(copy, ReceiveMarker.NAME, 0));
     World.refused(ErrorCode.CONFLICT, snapshot(top, "auto-2", 0));
     w.nowNs += Duration.ofMinutes(61).toNanos();
+    created(snapshot(copy, "done-again", marker));
+    created(snapshot(copy, ReceiveMarker.NAME, 0));
+    created(snapshot(top, "manual", 0));
     created(snapshot(top, "auto-2", 0));
     World.refused(ErrorCode.CONFLICT, snapshot(copy, "auto-2", 0));
   }

@@ -15,7 +15,6 @@ import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
-import java.util.List;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -80,20 +79,25 @@ final class ReceiveFence {
     }
   }
 
-  /** A first snapshot has been due since the transfer began, at the latest. */
+  /** Whether the transfer has taken too long, or the last scheduled snapshot is too old. */
   private static boolean isOverdue(Tables t, long directory, long copy, long nowNs) {
     Schedules.Row schedule = t.get(Schedules.Row.class, Table.SCHEDULES.key(directory, ""));
-    List<Long> ids = SnapshotRow.idsOf(t, directory);
-    SnapshotRow last =
-        ids.isEmpty()
-            ? SnapshotRow.byName(t, copy, ReceiveMarker.NAME)
-            : SnapshotRow.byId(t, ids.getFirst());
-    return schedule == null
-        || last == null
-        || Duration.ofNanos(nowNs - last.createdNs())
-                .minusMillis(ids.isEmpty() ? 0 : schedule.everyMs())
-                .compareTo(MAX_DELAY)
-            > 0;
+    SnapshotRow marker = SnapshotRow.byName(t, copy, ReceiveMarker.NAME);
+    if (schedule == null || marker == null || nowNs - marker.createdNs() > MAX_DELAY.toNanos()) {
+      return true;
+    }
+    return t
+        .all(SnapshotRow.Ref.class, Table.SNAPSHOT_NAMES.key(directory, ScheduledNames.PREFIX))
+        .stream()
+        .map(found -> found.row().id())
+        .max(Long::compare)
+        .map(id -> SnapshotRow.byId(t, id))
+        .filter(last ->
+            Duration.ofNanos(nowNs - last.createdNs())
+                    .minusMillis(schedule.everyMs())
+                    .compareTo(MAX_DELAY)
+                > 0)
+        .isPresent();
   }
 
   private static Refusal unfinished(Tables t, long copy) {
