@@ -44,4 +44,13 @@ public record Replicator(
     return job()
         .round(new JobSettings.Options(Math.max(1, keep), null, null, null), force, current);
   }
+
+  /**
+   * Releases the holds of this job, and removes its snapshots from the source. The copy keeps its
+   * own.
+   */
+  public void end() throws IOException {
+    ReplicationJob job = job();
+    ReplicationJob.end(job.from(), job.to(), null, _ -> {});
+  }
 }

@@ -55,6 +55,9 @@ public final class TreeReceiver implements Replica.Receiver {
   /** Has the changes that this transfer has undone by force. */
   private @Nullable Snapshot forced;
 
+  /** Whether those changes include a part of an earlier transfer. */
+  private boolean wasTorn;
+
   private @Nullable TreeEditor editor;
   private @Nullable Overdraft overdraft;
   private long heartbeatNs;
@@ -214,6 +217,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + "@"
               + forced.name()
               + " has the state before");
+      wasTorn = left != null;
       Objects.requireNonNull(restorer).restoreAll(forced);
       fs.snapshots().delete(directory, MARKER);
       frozen = createMarker();
@@ -389,6 +393,9 @@ public final class TreeReceiver implements Replica.Receiver {
       Snapshot earlier = forced == null ? Objects.requireNonNull(marker) : forced;
       fs.snapshots().delete(directory, returnTo(earlier, null).name());
       fs.snapshots().delete(directory, MARKER);
+      if (wasTorn) {
+        var _ = fs.snapshots().create(directory, MARKER);
+      }
       if (forced != null) {
         fs.snapshots().delete(directory, forced.name());
         notices.accept(path + " has its changes back");

@@ -13,6 +13,7 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Change;
@@ -27,8 +28,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -114,6 +119,14 @@ class ReplicationJobTest {
      * @param snapshot empty for the present content
      */
     void expect(String snapshot, int seed) throws IOException {
+      assertArrayEquals(FixtureFiles.bytes(seed, BYTES), read(snapshot));
+    }
+
+    boolean has(int seed) throws IOException {
+      return Arrays.equals(FixtureFiles.bytes(seed, BYTES), read(snapshots("replica-").getLast()));
+    }
+
+    private byte[] read(String snapshot) throws IOException {
       ByteBuffer bytes = ByteBuffer.allocate(BYTES);
       if (volume) {
         try (AttachedVolume device =
@@ -128,7 +141,7 @@ class ReplicationJobTest {
           reader.read(0, bytes);
         }
       }
-      assertArrayEquals(FixtureFiles.bytes(seed, BYTES), bytes.array());
+      return bytes.array();
     }
 
     List<String> snapshots(String prefix) throws IOException {
@@ -168,7 +181,7 @@ class ReplicationJobTest {
         try {
           replica().remove(point);
         } catch (AshlarException e) {
-          assertTrue(Snapshots.isProtected(e), e::toString);
+          assertTrue(Snapshots.isProtected(e) || e.code() == ErrorCode.NOT_FOUND, e::toString);
         }
       }
     }
@@ -291,6 +304,8 @@ class ReplicationJobTest {
     source.replica().remove(source.replica().named("release"));
     source.replicate(copy, "");
     assertEquals(List.of("release", "auto-2"), copy.snapshots("").subList(0, 2));
+    source.replicate(copy, "--end --keep 0");
+    assertEquals(List.of("release"), copy.snapshots(""));
   }
 
   @ParameterizedTest
@@ -340,6 +355,19 @@ class ReplicationJobTest {
   }
 
   @Test
+  void backlogOfScheduledSnapshotsIsRetainedAndLockedByItsDates() throws IOException {
+    Data source = Data.create(false);
+    Data copy = source.at(second, "");
+    List<String> months =
+        List.of("auto-20200101-000000", "auto-20200201-000000", "auto-20200301-000000");
+    for (String name : months) {
+      source.replica().snapshot(name, true);
+    }
+    source.replicate(copy, "--with-snapshots --keep 1 --retain 12m --lock 7d");
+    assertTrue(copy.locked().containsAll(months), copy.locked()::toString);
+  }
+
+  @Test
   void cloneOfAVolumeSendsOnlyItsOwnChanges() throws IOException {
     Data origin = Data.create(true);
     Data clone = origin.at(first, "-clone");
@@ -377,9 +405,28 @@ class ReplicationJobTest {
       tree.change(40);
       for (Data data : List.of(files, disk)) {
         Data copy = data.at(second, "");
-        data.write(666);
-        data.replicate(copy, "");
-        data.destroyHistory();
+        AtomicBoolean attacking = new AtomicBoolean(true);
+        CompletableFuture<Void> rounds =
+            CompletableFuture.runAsync(() -> {
+              while (attacking.get()) {
+                var _ =
+                    first.attempt(
+                        data.command(copy, ""), new byte[0]); // the attack may fail a round
+              }
+            });
+        try {
+          data.write(666);
+          InProcessCluster.await("a round to carry the damage", () -> copy.has(666));
+          InProcessCluster.await(
+              "the history to be destroyed",
+              () -> {
+                data.destroyHistory();
+                return true;
+              });
+        } finally {
+          attacking.set(false);
+          rounds.orTimeout(2, TimeUnit.MINUTES).join();
+        }
         data.replicate(copy, "--force --keep 1 --retain none --lock none");
         copy.expect("", 666);
         copy.destroyHistory();

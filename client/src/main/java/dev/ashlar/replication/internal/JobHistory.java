@@ -3,12 +3,11 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.JobNote.Job;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -28,12 +27,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class JobHistory {
   static final String PREFIX = "replica-";
-  private static final String SCHEDULED_PREFIX = "auto-";
 
   final JobSettings settings;
   private final JobSettings earlier;
   private final ReplicationJob.Side from;
   private final ReplicationJob.Side to;
+  private final Consumer<String> notices;
   private final Job job;
   private final @Nullable Job reverse;
 
@@ -44,8 +43,10 @@ final class JobHistory {
       SnapshotList source,
       SnapshotList copy,
       @Nullable Point base,
-      JobSettings.Options given)
+      JobSettings.Options given,
+      Consumer<String> notices)
       throws IOException {
+    this.notices = notices;
     this.from = from;
     this.to = to;
     List<Point> rounds = copy.named(prefix(to.id()));
@@ -58,7 +59,7 @@ final class JobHistory {
             .or(() ->
                 copy.note(JobNote.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
             .map(Job::settings)
-            .orElse(JobSettings.initial(rounds.size(), copy.canProtect() && given.keep() == null));
+            .orElse(JobSettings.initial(rounds, copy.canProtect() && given.keep() == null));
     settings = earlier.with(given);
     if (!copy.canProtect() && !settings.equals(JobSettings.last(settings.keep()))) {
       FeatureLevel.require(
@@ -66,12 +67,17 @@ final class JobHistory {
           FeatureLevel.SNAPSHOT_LOCKS,
           "At the copy, each of --retain, --lock and --with-snapshots");
     }
-    copy.checkLockTerm(settings.lock());
+    if (!settings.lock().equals(earlier.lock())) {
+      copy.checkLockTerm(settings.lock());
+    }
     job = new Job(to.id(), settings);
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
     } else if (base != null && base.name().startsWith(prefix(from.id())) && !rounds.isEmpty()) {
-      reverse = new Job(from.id(), JobSettings.last(1)); // it could not store its settings
+      // It could not store its settings, or has lost them.
+      reverse =
+          new Job(
+              from.id(), JobSettings.initial(source.named(prefix(from.id())), source.canProtect()));
     } else {
       reverse = own.map(JobNote::reverse).orElse(null);
     }
@@ -107,7 +113,7 @@ final class JobHistory {
 
   private void protect(SnapshotList copy, Point sent) throws IOException {
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
-    boolean scheduled = sent.name().startsWith(SCHEDULED_PREFIX);
+    boolean scheduled = sent.name().startsWith(ScheduledNames.PREFIX);
     if (scheduled) {
       copy.hold(received, JobNote.HISTORY, "");
     }
@@ -119,7 +125,15 @@ final class JobHistory {
         && series.stream()
             .noneMatch(
                 point -> copy.isLocked(point) && settings.isSameLockPeriod(point, received))) {
-      copy.lock(received, settings.lock());
+      try {
+        copy.lock(received, settings.lock());
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.INVALID && e.code() != ErrorCode.TOO_LARGE) {
+          throw e;
+        }
+        notices.accept(
+            "The copy's snapshot " + received.name() + " stays unlocked: " + e.getMessage());
+      }
     }
   }
 
@@ -135,13 +149,13 @@ final class JobHistory {
   }
 
   /** Removes what the round that has sent {@code base} makes unnecessary. */
-  void prune(Point base, Consumer<String> notices) throws IOException {
+  void prune(Point base) throws IOException {
     SnapshotList source = new SnapshotList(from.replica());
     SnapshotList copy = new SnapshotList(to.replica());
     List<Point> rounds = copy.named(prefix(job.id()));
     Instant now = copy.now();
-    List<Point> expired = expired(copy, job, source, List.of(), now);
-    List<Point> anyway = expired(copy, new Job(job.id(), earlier), source, List.of(), now);
+    List<Point> expired = expired(copy, job, source, 0, now);
+    List<Point> anyway = expired(copy, new Job(job.id(), earlier), source, 0, now);
     long more =
         expired.stream().filter(point -> !anyway.contains(point) && !copy.isLocked(point)).count();
     if (more > 0) {
@@ -150,7 +164,7 @@ final class JobHistory {
     if (reverse != null) {
       source.release(JobNote.COPY);
       copy.release(JobNote.SOURCE + reverse.id());
-      remove(source, expired(source, reverse, copy, rounds, source.now()));
+      remove(source, expired(source, reverse, copy, rounds.size(), source.now()));
     }
     remove(copy, expired);
     // The bases of the reverse, and snapshots of other jobs with which the copy was seeded.
@@ -169,18 +183,16 @@ final class JobHistory {
    * The history of a job that its settings no longer keep. A scheduled snapshot stays at least as
    * long as the other side has it.
    *
-   * @param later rounds on the other side that continue this history
+   * @param later the number of rounds on the other side that continue this history
    */
   private static List<Point> expired(
-      SnapshotList side, Job job, SnapshotList other, List<Point> later, Instant now) {
+      SnapshotList side, Job job, SnapshotList other, int later, Instant now) {
     List<Point> rounds = side.named(prefix(job.id()));
-    List<Point> timeline = new ArrayList<>(rounds);
-    if (!later.isEmpty()) {
-      timeline.addAll(later);
-      timeline.sort(Comparator.comparingLong(Point::createdNs));
-    }
     return Stream.concat(
-            job.settings().expired(timeline, now).stream().filter(rounds::contains),
+            (later == 0
+                    ? job.settings().expired(rounds, now)
+                    : job.settings().expiredByAge(rounds, later, now))
+                .stream(),
             job.settings().expired(side.heldBy(JobNote.HISTORY), now).stream()
                 .filter(point -> !other.has(point)))
         .toList();

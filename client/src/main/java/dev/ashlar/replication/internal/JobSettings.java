@@ -3,9 +3,13 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Retention;
+import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -44,13 +48,23 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
   }
 
   /**
-   * For a job without stored settings. One that 0.4.0 has started keeps as many rounds as it has.
+   * For a job without stored settings, which 0.4.0 has started or which was ended. It keeps as many
+   * rounds, days and months as it finds.
    */
-  static JobSettings initial(int rounds, boolean week) {
-    int keep = Math.max(DEFAULT_KEEP, rounds);
-    return week && keep + DEFAULT_RETAIN.maxKept() <= MAX_SNAPSHOTS
-        ? new JobSettings(keep, DEFAULT_RETAIN, Duration.ZERO, false)
+  static JobSettings initial(List<Point> rounds, boolean week) {
+    int keep = Math.max(DEFAULT_KEEP, rounds.size());
+    Retention retain = DEFAULT_RETAIN.including(rounds.stream().map(JobSettings::time).toList());
+    return week && keep + retain.maxKept() <= MAX_SNAPSHOTS
+        ? new JobSettings(keep, retain, Duration.ZERO, false)
         : last(keep);
+  }
+
+  /** A scheduled snapshot that arrives late counts by its name, which cannot make it newer. */
+  private static Instant time(Point point) {
+    Instant arrived = Instant.EPOCH.plusNanos(point.createdNs());
+    return ScheduledNames.matches(point.name())
+        ? Collections.min(List.of(arrived, ScheduledNames.time(point.name())))
+        : arrived;
   }
 
   JobSettings with(Options given) throws AshlarException {
@@ -88,12 +102,38 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
   }
 
   boolean isSameLockPeriod(Point one, Point other) {
-    long period = lockPeriod().toNanos();
-    return one.createdNs() / period == other.createdNs() / period;
+    long period = lockPeriod().toMillis();
+    return time(one).toEpochMilli() / period == time(other).toEpochMilli() / period;
   }
 
   List<Point> expired(List<Point> oldestFirst, Instant now) {
-    return retain.expired(
-        oldestFirst, point -> Instant.EPOCH.plusNanos(point.createdNs()), keep, now);
+    return retain.expired(oldestFirst, JobSettings::time, keep, now);
+  }
+
+  /**
+   * The rounds of a stopped job that would have expired if it had gone on until now.
+   *
+   * @param later the number of rounds that another job has made since
+   */
+  List<Point> expiredByAge(List<Point> oldestFirst, int later, Instant now) {
+    List<Point> timeline = new ArrayList<>(oldestFirst);
+    Instant last = oldestFirst.isEmpty() ? now : time(oldestFirst.getLast());
+    int hours = 0;
+    for (Instant at = now;
+        at.isAfter(last);
+        at = at.minus(Duration.ofHours(++hours < MAX_SNAPSHOTS ? 1 : 24))) {
+      timeline.add(oldestFirst.size(), new Point("", 0, Instant.EPOCH.until(at, ChronoUnit.NANOS)));
+    }
+    // The last two rounds tell the job's interval.
+    Duration interval =
+        oldestFirst.size() < 2
+            ? Duration.ofDays(1)
+            : Duration.between(time(oldestFirst.get(oldestFirst.size() - 2)), last);
+    long missed =
+        Math.max(later, Duration.between(last, now).toHours() / Math.max(1, interval.toHours()));
+    int newest = timeline.size() - oldestFirst.size() + (int) Math.max(0, keep - missed);
+    return retain.expired(timeline, JobSettings::time, newest, now).stream()
+        .filter(oldestFirst::contains)
+        .toList();
   }
 }

@@ -57,7 +57,7 @@ public record ReplicationJob(
     SnapshotList source = new SnapshotList(from.replica);
     SnapshotList copy = new SnapshotList(to.replica);
     Point common = newestCommon(source, copy).orElse(null);
-    JobHistory history = new JobHistory(from, to, source, copy, common, options);
+    JobHistory history = new JobHistory(from, to, source, copy, common, options, notices);
     boolean isNew = copy.points.isEmpty() && !to.replica.hasContent();
     Point base =
         resume(source, copy, isNew ? from.replica.sharedOrigin(to.replica) : common, force);
@@ -102,7 +102,7 @@ public record ReplicationJob(
       withdraw(base, safety, reserved, next, e);
       throw e;
     }
-    history.prune(next, notices);
+    history.prune(next);
     return next;
   }
 
@@ -250,11 +250,19 @@ public record ReplicationJob(
               + JobHistory.count(bases.size())
               + " on the source");
     }
+    List<Point> scheduled = copy.heldBy(JobNote.HISTORY);
     copy.release(JobNote.HISTORY);
     copy.release(JobNote.COPY);
-    int removed =
-        keep == null ? 0 : copy.remove(rounds.subList(0, Math.max(0, rounds.size() - keep)));
+    int removed = 0;
+    for (List<Point> series : List.of(rounds, scheduled)) {
+      removed +=
+          keep == null ? 0 : copy.remove(series.subList(0, Math.max(0, series.size() - keep)));
+    }
     notices.accept(
-        "Removed " + removed + " of the job's " + JobHistory.count(rounds.size()) + " on the copy");
+        "Removed "
+            + removed
+            + " of the job's "
+            + JobHistory.count(rounds.size() + scheduled.size())
+            + " on the copy");
   }
 }

@@ -12,10 +12,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class JobSettingsTest {
-  private static final JobSettings NEW = JobSettings.initial(0, true);
+  private static final JobSettings NEW = JobSettings.initial(List.of(), true);
 
   @Test
   void newJobKeepsAWeek() {
@@ -28,6 +29,40 @@ class JobSettingsTest {
       assertTrue(rounds.size() <= NEW.maxRounds());
       assertTrue(rounds.getFirst().guid() <= Math.max(0, round - 7 * 24 * 12));
     }
+  }
+
+  private static Point round(Duration time) {
+    return new Point("r" + time, time.toHours(), time.toNanos());
+  }
+
+  @Test
+  void jobThatHasLostItsSettingsKeepsTheMonthsThatItFinds() {
+    List<Point> months =
+        IntStream.range(0, 12).mapToObj(i -> round(Duration.ofDays(20_000 + 31 * i))).toList();
+    JobSettings adopted = JobSettings.initial(months, true);
+    List<Point> rounds = new ArrayList<>(months);
+    for (int hour = 1; hour <= 48; hour++) {
+      Duration time = Duration.ofDays(20_000 + 31 * 11).plusHours(hour);
+      rounds.add(round(time));
+      rounds.removeAll(adopted.expired(rounds, Instant.EPOCH.plus(time)));
+    }
+    assertTrue(rounds.containsAll(months));
+  }
+
+  @Test
+  void historyOfAStoppedJobExpiresByAge() {
+    List<Point> rounds =
+        IntStream.range(0, 3).mapToObj(i -> round(Duration.ofDays(20_000 + i))).toList();
+    Instant stopped = Instant.EPOCH.plus(Duration.ofDays(20_002));
+    assertEquals(List.of(), NEW.expiredByAge(rounds, 3, stopped.plusSeconds(60)));
+    assertEquals(
+        rounds.subList(0, 1), NEW.expiredByAge(rounds, 3, stopped.plus(Duration.ofDays(6))));
+    assertEquals(rounds, NEW.expiredByAge(rounds, 3, stopped.plus(Duration.ofDays(8))));
+    assertEquals(
+        rounds.subList(0, 2), JobSettings.last(3).expiredByAge(rounds, 2, stopped.plusSeconds(60)));
+    assertEquals(
+        rounds.subList(0, 1),
+        JobSettings.last(3).expiredByAge(rounds, 1, stopped.plus(Duration.ofHours(30))));
   }
 
   @Test

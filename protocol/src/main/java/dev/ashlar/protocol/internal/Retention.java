@@ -85,6 +85,19 @@ public record Retention(Map<Period, Integer> counts) {
     return counts.values().stream().mapToInt(Integer::intValue).sum();
   }
 
+  /** Adds the days, months and years that snapshots of these times span. */
+  public Retention including(List<Instant> times) {
+    Map<Period, Integer> more = new EnumMap<>(Period.class);
+    more.putAll(counts);
+    for (Period period : List.of(Period.DAY, Period.MONTH, Period.YEAR)) {
+      int found = (int) times.stream().map(period::number).distinct().count();
+      if (found > 1) {
+        more.merge(period, found, Math::max);
+      }
+    }
+    return new Retention(Collections.unmodifiableMap(more));
+  }
+
   /**
    * The snapshots that neither this retention nor {@code keepLast} keeps.
    *
