@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -105,6 +106,8 @@ class ScheduleTest {
     for (int day = 1; day <= 30; day++) {
       fs.snapshots().create(directory, "auto-202001%02d-000000".formatted(day));
     }
+    assertFalse(ashlar("snapshot schedule /long --retain 24h").contains("removed"));
+    ashlar("snapshot schedule /long --off");
     ashlar("snapshot schedule /long --every 1d");
     runAt("2020-01-31T00:00");
     assertEquals(31, names(directory).size());

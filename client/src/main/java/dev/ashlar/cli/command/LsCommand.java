@@ -7,6 +7,7 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.Times;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteNames;

@@ -2,6 +2,8 @@ package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.LockOptions;
+import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
@@ -16,7 +18,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public record ScheduleOptions(long everyMs, int keep) {
-  private static final int DEFAULT_KEEP = 24;
+  private static final int DEFAULT_KEEP = ScheduleChange.DEFAULT_KEEP;
 
   public static List<Option> options() {
     return List.of(

@@ -3,7 +3,6 @@ package dev.ashlar.cli.internal;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.LockOptions;
 import dev.ashlar.cli.command.ScheduleOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -26,8 +25,8 @@ public record ScheduleChange(
     @Nullable Long everyMs,
     @Nullable Integer keep,
     @Nullable Retention retention,
-    @Nullable Long lockMs) {
-  private static final int DEFAULT_KEEP = 24;
+    @Nullable Duration lock) {
+  public static final int DEFAULT_KEEP = 24;
 
   public static boolean isGiven(Invocation in) {
     return in.has("off") || hasSettings(in);
@@ -50,9 +49,7 @@ public record ScheduleChange(
         in.has("every") || in.has("off") ? everyMs : null,
         in.has("keep") ? in.integer("keep", 0, 1, SetSchedule.MAX_KEEP) : null,
         in.has("retain") ? ScheduleOptions.retention(in) : null,
-        !in.has("lock")
-            ? null
-            : in.text("lock", "").equals("none") ? 0 : LockOptions.lock(in).toMillis());
+        LockOptions.setting(in));
   }
 
   public boolean ends() {
@@ -86,7 +83,7 @@ public record ScheduleChange(
             Objects.requireNonNullElse(everyMs, old.everyMs()),
             Objects.requireNonNullElse(keep, old.keep()),
             retention == null ? old.retain() : retention.toString(),
-            Objects.requireNonNullElse(lockMs, old.lockMs()));
+            lock == null ? old.lockMs() : lock.toMillis());
     if (next.everyMs() == 0) {
       throw new UsageException("There is no schedule yet: give --every TIME or --retain PERIODS");
     }
@@ -101,7 +98,9 @@ public record ScheduleChange(
             : " " + going + " of its " + scheduled.size() + " snapshots will be removed.");
   }
 
-  /** A new schedule removes none of the snapshots of an earlier one, unless it is given a limit. */
+  /**
+   * A new schedule keeps as many snapshots as an earlier one has left, unless it is given --keep.
+   */
   private ConfigureSchedule defaults(long directory, String volume, int scheduled) {
     String none = Retention.NONE.toString();
     if (retention == null || retention.isEmpty()) {
@@ -117,7 +116,13 @@ public record ScheduleChange(
         retention.counts().containsKey(Retention.Period.HOUR)
             ? Duration.ofHours(1)
             : Duration.ofDays(1);
-    return new ConfigureSchedule(directory, volume, every.toMillis(), 1, none, 0);
+    return new ConfigureSchedule(
+        directory,
+        volume,
+        every.toMillis(),
+        Math.max(1, Math.min(scheduled + 1, SetSchedule.MAX_KEEP - retention.maxKept())),
+        none,
+        0);
   }
 
   private static String describe(ConfigureSchedule s) {

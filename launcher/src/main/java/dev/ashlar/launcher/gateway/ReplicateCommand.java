@@ -8,8 +8,8 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.LockOptions;
 import dev.ashlar.cli.command.ScheduleOptions;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
@@ -147,6 +147,10 @@ public final class ReplicateCommand implements CliCommand {
       return ExitCode.GOOD;
     }
     ClientConfig remote = remoteConfig(in);
+    Duration lock = options.lock();
+    if (lock != null && lock.isPositive() && lock.toHours() == 0) {
+      say(in, "The locks last only " + lock.toSeconds() + " s: in --lock, m means minutes");
+    }
     Credentials credentials =
         in.text("to-credentials", "").isEmpty()
             ? null
@@ -195,9 +199,7 @@ public final class ReplicateCommand implements CliCommand {
             ? in.integer("keep", 1, in.has("end") ? 0 : 1, TreeCommand.SetSchedule.MAX_KEEP)
             : null,
         in.has("retain") ? ScheduleOptions.retention(in) : null,
-        !in.has("lock")
-            ? null
-            : in.text("lock", "").equals("none") ? Duration.ZERO : LockOptions.lock(in),
+        LockOptions.setting(in),
         with || in.has("without-snapshots") ? with : null);
   }
 

@@ -2,7 +2,7 @@ package dev.ashlar.volume.cli;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.LockOptions;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.time.Duration;

@@ -3,7 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.command.LockOptions;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import java.io.IOException;
 import java.time.Duration;

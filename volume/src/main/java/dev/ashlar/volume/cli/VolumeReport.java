@@ -4,7 +4,7 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.command.LockOptions;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.TreeReply.Protection;

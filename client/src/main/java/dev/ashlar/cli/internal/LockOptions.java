@@ -1,4 +1,4 @@
-package dev.ashlar.cli.command;
+package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
@@ -16,17 +16,27 @@ public final class LockOptions {
   private LockOptions() {}
 
   public static Option lockOption() {
-    return CommandOptions.value(
-        "lock", "TIME", "let nobody remove a new snapshot for this long, such as 30d");
+    return option("lock", "let nobody remove a new snapshot for this long, such as 30d");
   }
 
   public static Option forOption() {
-    return CommandOptions.value("for", "TIME", "the term of the lock, from now");
+    return option("for", "the term of the lock, from now");
+  }
+
+  private static Option option(String name, String description) {
+    return Option.builder().longOpt(name).hasArg().argName("TIME").desc(description).get();
   }
 
   /** The term of --lock; zero without that option. */
   public static Duration lock(Invocation in) throws UsageException {
     return in.has("lock") ? term(in, "lock") : Duration.ZERO;
+  }
+
+  /** For a lasting setting: null without --lock, and zero for {@code none}. */
+  public static @Nullable Duration setting(Invocation in) throws UsageException {
+    return !in.has("lock")
+        ? null
+        : in.text("lock", "").equals("none") ? Duration.ZERO : term(in, "lock");
   }
 
   /** The term of --for, which is required. */

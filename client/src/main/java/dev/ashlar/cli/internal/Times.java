@@ -1,4 +1,4 @@
-package dev.ashlar.cli.command;
+package dev.ashlar.cli.internal;
 
 import java.time.Instant;
 import java.time.ZoneId;
@@ -6,7 +6,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 
 /** Formats timestamps, given in nanoseconds since 1970, in the local time zone. */
-final class Times {
+public final class Times {
   private static final DateTimeFormatter MINUTES =
       DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm", Locale.ROOT);
   private static final DateTimeFormatter EXACT =
@@ -14,11 +14,11 @@ final class Times {
 
   private Times() {}
 
-  static String minutes(long ns) {
+  public static String minutes(long ns) {
     return text(MINUTES, ns);
   }
 
-  static String exact(long ns) {
+  public static String exact(long ns) {
     return text(EXACT, ns);
   }
 
