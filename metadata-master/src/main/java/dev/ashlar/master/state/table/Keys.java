@@ -159,7 +159,7 @@ public final class Keys {
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
     /** (directory) of unfinished transfers, to the id of their marker snapshot. */
-    RECEIVES(150),
+    RECEIVES(149),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */
