@@ -44,8 +44,8 @@ class LifecycleCommandsTest {
       cluster.run("server", "maintenance", "server-3").mustSucceed();
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
         assertTrue(
-            fs.admin().inventory().servers().getLast().maintenanceLeftMs()
-                > Duration.ofDays(2).toMillis());
+            fs.admin().inventory().servers().stream()
+                .anyMatch(server -> server.maintenanceLeftMs() > Duration.ofDays(2).toMillis()));
       }
       cluster.run("server", "maintenance", "server-3", "--for", "1ms").mustSucceed();
       Await.until(

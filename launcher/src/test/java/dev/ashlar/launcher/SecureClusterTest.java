@@ -220,7 +220,8 @@ final class SecureClusterTest {
     names.forEach(
         name -> ashlar("security renew $D/ca $D/credentials/" + name + " --days 2").expect(0));
     awaitHealth(text -> names.stream().allMatch(name -> text.contains(name + "' expires at")));
-    names.forEach(name -> ashlar("security renew $D/ca $D/credentials/" + name).expect(0));
+    names.forEach(
+        name -> ashlar("security renew $D/ca $D/credentials/" + name + " --days 365").expect(0));
     awaitHealth(text -> text.contains("may fail") && !text.contains("CERTIFICATE_EXPIRING"));
     ashlar("put $D/f /renewed").expect(0);
   }
