@@ -368,6 +368,18 @@ class ReplicationJobTest {
   }
 
   @Test
+  void renamedCopyLeavesNoBaseBehindAndCollidingIdsAreRefused() throws IOException {
+    Data source = Data.create(false);
+    Data copy = source.at(second, "Aa");
+    source.replicate(copy, "");
+    assertTrue(first.refused(source.command(source.at(second, "BB"), "")).contains("same ID"));
+    second.run("mv " + copy.name + " " + source.name + "-moved");
+    source.replicate(source.at(second, "-moved"), "");
+    assertEquals(1, source.snapshots("").size());
+    assertEquals(1, source.holders().size());
+  }
+
+  @Test
   void cloneOfAVolumeSendsOnlyItsOwnChanges() throws IOException {
     Data origin = Data.create(true);
     Data clone = origin.at(first, "-clone");

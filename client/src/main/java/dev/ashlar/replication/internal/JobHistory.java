@@ -36,6 +36,9 @@ final class JobHistory {
   private final Job job;
   private final @Nullable Job reverse;
 
+  /** The id that this job had before its copy was renamed. */
+  private final @Nullable String formerId;
+
   /** Fails if the copy cannot have these settings. Changes nothing. */
   JobHistory(
       ReplicationJob.Side from,
@@ -54,6 +57,8 @@ final class JobHistory {
     Optional<JobNote> reversed =
         incoming == null ? Optional.empty() : copy.note(JobNote.SOURCE + incoming.id());
     Optional<JobNote> own = copy.note(JobNote.COPY);
+    requireOwnId(source, to);
+    formerId = own.map(note -> note.job().id()).filter(id -> !id.equals(to.id())).orElse(null);
     earlier =
         own.map(JobNote::job)
             .or(() ->
@@ -80,6 +85,22 @@ final class JobHistory {
               from.id(), JobSettings.initial(source.named(prefix(from.id())), source.canProtect()));
     } else {
       reverse = own.map(JobNote::reverse).orElse(null);
+    }
+  }
+
+  /** The id is a short hash of the copy's name, which two names can share. */
+  private static void requireOwnId(SnapshotList source, ReplicationJob.Side to)
+      throws AshlarException {
+    String other = source.note(JobNote.SOURCE + to.id()).map(JobNote::peer).orElse("");
+    int name = other.lastIndexOf(" at ");
+    if (name > 0 && !to.title().startsWith(other.substring(0, name + " at ".length()))) {
+      throw new AshlarException(
+          ErrorCode.EXISTS,
+          "The job for "
+              + other
+              + " has the same ID, "
+              + to.id()
+              + ": give this copy another name with --as");
     }
   }
 
@@ -167,6 +188,17 @@ final class JobHistory {
       remove(source, expired(source, reverse, copy, rounds.size(), source.now()));
     }
     remove(copy, expired);
+    if (formerId != null) {
+      List<Point> bases =
+          source.heldBy(JobNote.SOURCE + formerId).stream().filter(copy::has).toList();
+      source.release(JobNote.SOURCE + formerId, bases);
+      var _ =
+          source.remove(bases.stream().filter(point -> point.name().startsWith(PREFIX)).toList());
+      notices.accept(
+          "The copy was renamed. Its snapshots named "
+              + prefix(formerId)
+              + "* stay until you remove them");
+    }
     // The bases of the reverse, and snapshots of other jobs with which the copy was seeded.
     var _ =
         copy.remove(
