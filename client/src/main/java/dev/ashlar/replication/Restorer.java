@@ -120,8 +120,13 @@ public final class Restorer {
         overdraft.requireFit();
       } catch (AshlarException e) {
         if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
-          new Restorer(fs, world, lock, safety).undo(path, skipped);
-          notices.accept("The restore was undone, and " + safety.name() + " removed");
+          Snapshot undone = new Restorer(fs, world, lock, safety).undo(path, skipped);
+          notices.accept(
+              "The restore was undone. In place of "
+                  + safety.name()
+                  + ", "
+                  + undone.name()
+                  + " now has its result, and anything that others wrote meanwhile");
         }
         throw e;
       }
@@ -142,8 +147,11 @@ public final class Restorer {
     }
   }
 
-  /** Returns a part to this snapshot, the safety snapshot of a restore, which then has no use. */
-  private void undo(List<String> path, Predicate<String> skipped) throws IOException {
+  /**
+   * Returns a part to this snapshot, the safety snapshot of a restore, which then has no use.
+   * Returns a snapshot of what it has replaced.
+   */
+  private Snapshot undo(List<String> path, Predicate<String> skipped) throws IOException {
     Snapshot failed = takeSafety();
     List<MasterReply.Entry> before = follow(fs, snapshot.root(), path);
     boolean leadsOn = before.isEmpty() || before.getLast().attr().isDirectory();
@@ -158,8 +166,8 @@ public final class Restorer {
       }
       new Trees(fs, world).delete(SnapshotIds.inode(parent), created);
     }
-    fs.snapshots().delete(failed.directory(), failed.name());
     fs.snapshots().delete(snapshot.directory(), snapshot.name());
+    return failed;
   }
 
   /**

@@ -3,6 +3,7 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
@@ -16,7 +17,6 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 record SettingsRestorer(
     AshlarFileSystem fs, TreeReply.Snapshot snapshot, Consumer<String> notices) {
-  private static final String SCHEDULED_PREFIX = "auto-";
 
   void restore(long directory, String path, TreeReply.FrozenSettings old) throws AshlarException {
     if (old.maxBytes() != 0 || old.maxFiles() != 0) {
@@ -62,8 +62,7 @@ record SettingsRestorer(
       throws AshlarException {
     String refused = "The snapshot schedule of " + path + " was not restored: ";
     if (fs.snapshots().list(directory).stream()
-        .anyMatch(
-            later -> later.id() > snapshot.id() && later.name().startsWith(SCHEDULED_PREFIX))) {
+        .anyMatch(later -> later.id() > snapshot.id() && ScheduledNames.matches(later.name()))) {
       notices.accept(
           refused
               + "it might remove snapshots that a later schedule has kept. See 'ashlar snapshot schedule'");

@@ -164,7 +164,9 @@ class QuotaTest {
     for (String[] part : new String[][] {{}, {"sub", "big"}}) {
       exceeds(() -> restore(fs, big, part));
       assertEquals(List.of("small"), fs.stream(root).map(MasterReply.Entry::name).toList());
-      assertEquals(1, fs.snapshots().list(root).size());
+      List<TreeReply.Snapshot> left = fs.snapshots().list(root);
+      assertEquals(2, left.size()); // it would have what others wrote meanwhile
+      fs.snapshots().delete(root, left.getLast().name());
     }
   }
 

@@ -367,8 +367,8 @@ class PendingUsageTest {
   }
 
   @Test
-  void overdraftOfALimitedClientIsCappedAndEndsWithItsSession() {
-    w.identify(World.CLIENT + 1, new Caller("tenant", 0, 0, "/q", ""), IdentityRole.CLIENT);
+  void overdraftOfAClientIsCappedAndEndsWithItsSession() {
+    w.identify(World.CLIENT + 1, new Caller("host", 0, 0, "/", ""), IdentityRole.CLIENT);
     w.identify(World.CLIENT + 2, new Caller("user", 7, 7, "/q", ""), IdentityRole.CLIENT);
     w.open(World.CLIENT + 1);
     w.open(World.CLIENT + 2);

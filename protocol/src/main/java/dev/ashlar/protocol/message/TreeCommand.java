@@ -99,8 +99,8 @@ public sealed interface TreeCommand extends Command.Extension {
   record ReleaseSnapshot(long directory, String name, String holder) implements TreeCommand {}
 
   /**
-   * Lets the sender's session exceed the quotas while it rebuilds a tree. A sender with limited
-   * credentials gets at most as much again as each quota allows. Zeros end the overdraft.
+   * Lets the sender's session exceed the quotas while it rebuilds a tree. A sender that is no admin
+   * gets at most as much again as each quota allows. Zeros end the overdraft.
    */
   @Tag(4160)
   record Overdraw(long directory, long bytes, long files) implements TreeCommand {}

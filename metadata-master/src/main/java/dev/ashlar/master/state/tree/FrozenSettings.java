@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.tree;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -88,6 +90,14 @@ public final class FrozenSettings {
       throw new Refusal(
           ErrorCode.NOT_FOUND,
           "The snapshot is gone, or has no schedule for " + Inodes.path(c, m.directory()));
+    }
+    Caller caller = c.caller();
+    if (caller != null
+        && caller.isRestricted()
+        && Encoding.decode(Schedules.Row.class, row).lockMs() != 0) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          "it locks its snapshots, so limited credentials must set it with 'ashlar snapshot schedule'");
     }
     Schedules.requireRoom(c);
     c.put(key, row);

@@ -7,10 +7,10 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
-import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -68,13 +68,16 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
   }
 
   private Limit overdrawn(Changes c, Overdrafts.Row overdraft) {
-    Caller caller = c.caller();
-    boolean capped = caller != null && caller.isRestricted();
+    boolean capped = c.caller() != null && c.lacksRole(IdentityRole.ADMIN);
     return new Limit(
         directory,
         quota,
         Math.min(overdraft.bytes(), capped ? quota.maxBytes() : MAX_AMOUNT),
-        Math.min(overdraft.files(), capped ? quota.maxFiles() : MAX_AMOUNT));
+        Math.min(
+            overdraft.files(),
+            capped
+                ? Math.min(quota.maxFiles(), MAX_AMOUNT) + 1
+                : MAX_AMOUNT)); // a transfer needs a directory
   }
 
   /** Whether this many more bytes would exceed it. */
