@@ -328,7 +328,7 @@ final class MasterRequestHandler implements RpcHandler {
               r,
               () -> {
                 try {
-                  propose(r, s, leader.fill(command, s.acceptsNarrow()), node, leader);
+                  propose(r, s, leader.allocator().fill(command, s.acceptsNarrow()), node, leader);
                 } catch (AshlarException e) {
                   fail(r, e, node);
                 }

@@ -56,6 +56,6 @@ final class DeposedLeaderTest {
   }
 
   private static ErrorCode refusal(Leader leader, Command command) {
-    return assertThrows(AshlarException.class, () -> leader.fill(command, true)).code();
+    return assertThrows(AshlarException.class, () -> leader.allocator().fill(command, true)).code();
   }
 }
