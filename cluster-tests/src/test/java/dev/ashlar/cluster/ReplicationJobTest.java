@@ -380,6 +380,19 @@ class ReplicationJobTest {
   }
 
   @Test
+  void sourceThatHasLostItsRoundsIsToldThatTheCopyMayBeNewer() throws IOException {
+    Data source = Data.create(false);
+    Data copy = source.at(second, "");
+    source.replicate(copy, "");
+    source.destroyHistory();
+    assertTrue(first.refused(source.command(copy, "")).contains("in the other direction"));
+    copy.replicate(source, "--force");
+    source.replicate(copy, "");
+    source.replicate(copy, "");
+    assertTrue(source.replicate(copy, "--end").contains("without --to"));
+  }
+
+  @Test
   void cloneOfAVolumeSendsOnlyItsOwnChanges() throws IOException {
     Data origin = Data.create(true);
     Data clone = origin.at(first, "-clone");

@@ -100,10 +100,26 @@ public record ReplicationJob(
       }
     } catch (IOException | RuntimeException e) {
       withdraw(base, safety, reserved, next, e);
+      if (!force
+          && e instanceof AshlarException refusal
+          && isAhead(copy, source)
+          && (refusal.code() == ErrorCode.CONFLICT || refusal.code() == ErrorCode.NOT_EMPTY)) {
+        throw new AshlarException(
+            refusal.code(),
+            "The copy has a round that the source lacks, so it may be newer. To get its files back, replicate in the other direction with --force. Otherwise: "
+                + refusal.getMessage(),
+            refusal);
+      }
       throw e;
     }
     history.prune(next);
     return next;
+  }
+
+  /** Whether the source has lost the last round, as after a recovery from a backup. */
+  private boolean isAhead(SnapshotList copy, SnapshotList source) {
+    List<Point> rounds = copy.named(JobHistory.prefix(to.id));
+    return !rounds.isEmpty() && !source.has(rounds.getLast());
   }
 
   private String unusedName(String prefix, SnapshotList source, SnapshotList copy) {
@@ -249,6 +265,10 @@ public record ReplicationJob(
               + " of the job's "
               + JobHistory.count(bases.size())
               + " on the source");
+    }
+    if (from != null && source != null && !source.named(JobHistory.prefix(from.id)).isEmpty()) {
+      notices.accept(
+          "The source is or was a copy too. 'ashlar replicate --end --keep 0' without --to removes that history");
     }
     List<Point> scheduled = copy.heldBy(JobNote.HISTORY);
     copy.release(JobNote.HISTORY);
