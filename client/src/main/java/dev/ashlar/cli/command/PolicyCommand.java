@@ -17,10 +17,11 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.util.List;
 import org.apache.commons.cli.Option;
 
-/** policy set: changes the redundancy of existing files. */
+/** policy: changes the redundancy of files and directories, or the default of the cluster. */
 public final class PolicyCommand extends ActionCommand {
   private static final int PARALLEL = 4;
   private static final int PARALLEL_METADATA = 32;
@@ -35,7 +36,8 @@ public final class PolicyCommand extends ActionCommand {
         it skips data that already has the new policy. 'stat' shows the current policy.
         """,
         "bin/ashlar policy set /images/vm1.raw mirror-3",
-        "bin/ashlar policy set -r /archive rs-6-3");
+        "bin/ashlar policy set -r /archive rs-6-3",
+        "bin/ashlar policy default rs-4-2");
   }
 
   @Override
@@ -51,7 +53,38 @@ public final class PolicyCommand extends ActionCommand {
                 false,
                 "re-encode all files below a directory, without following symbolic links"),
             CommandOptions.value(
-                "parallel", "N", "files to re-encode in parallel (default " + PARALLEL + ")")));
+                "parallel", "N", "files to re-encode in parallel (default " + PARALLEL + ")")),
+        Action.of(
+            "default [POLICY]",
+            "show or change the cluster's policy for new files whose directories set none",
+            PolicyCommand::showOrSetDefault));
+  }
+
+  private static void showOrSetDefault(Invocation in) throws UsageException, IOException {
+    String policy =
+        in.operands().isEmpty() ? null : CommandOptions.policy("POLICY", in.operands().getFirst());
+    try (Connection connection = Connection.open(in)) {
+      PrintStream out = in.terminal().out();
+      if (policy == null) {
+        out.println(connection.fs().statfs().policy());
+        return;
+      }
+      requireEnoughDisks(connection.fs().admin().status(), Policy.parse(policy));
+      out.println(connection.fs().admin().administer("default-policy", List.of(policy)) + ".");
+      out.println(
+          "Existing files keep their policies. 'ashlar policy set -r PATH "
+              + policy
+              + "' re-encodes them.");
+      String ofRoot = connection.files().resolve("/", true).attr().policy();
+      if (!ofRoot.isEmpty() && !ofRoot.equals(policy)) {
+        out.println(
+            "New files still get "
+                + ofRoot
+                + ", which is set on /. 'ashlar policy set / "
+                + policy
+                + "' changes that.");
+      }
+    }
   }
 
   private static void set(Invocation in) throws UsageException, IOException {

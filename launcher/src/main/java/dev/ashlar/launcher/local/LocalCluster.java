@@ -40,6 +40,8 @@ public final class LocalCluster {
   /** Why a previously formed cluster is not fully ready; empty if it is. */
   private String startFailure = "";
 
+  private String defaultPolicy = "";
+
   public LocalCluster(ClusterDirectory directory, ClusterSettings settings, Terminal terminal) {
     this.directory = directory;
     this.settings = settings;
@@ -242,7 +244,8 @@ public final class LocalCluster {
    */
   private void awaitReady(Map<String, Process> processes) throws IOException, InterruptedException {
     try {
-      Readiness.await(settings, credentials().admin(), () -> describeExited(processes));
+      defaultPolicy =
+          Readiness.await(settings, credentials().admin(), () -> describeExited(processes));
     } catch (FailedException e) {
       boolean gone =
           !processes.isEmpty() && processes.values().stream().noneMatch(Process::isAlive);
@@ -372,7 +375,7 @@ public final class LocalCluster {
         + plural(settings.servers(), "chunk server")
         + (settings.disks() == 1 ? "" : " with " + plural(settings.disks(), "disk") + " each")
         + ", "
-        + settings.policy()
+        + defaultPolicy
         + (settings.processes() ? ", separate processes" : ", one process")
         + (settings.secure() ? ", mutual TLS" : "");
   }

@@ -34,8 +34,9 @@ public final class Readiness {
 
   /**
    * @param dead describes a process that has exited, which ends the wait, or returns ""
+   * @return the cluster's default policy
    */
-  public static void await(
+  public static String await(
       ClusterSettings settings, @Nullable Credentials credentials, Supplier<String> dead)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
@@ -48,7 +49,7 @@ public final class Readiness {
       while (true) {
         String missing = poll(fs, settings, (System.nanoTime() - start) / 1_000_000);
         if (missing.isEmpty()) {
-          return;
+          return fs.statfs().policy();
         }
         heldPolls = missing.startsWith(HELD) ? heldPolls + 1 : 0;
         if (heldPolls > MAX_HELD_POLLS) {
@@ -117,8 +118,7 @@ public final class Readiness {
     if (!held.isEmpty()) {
       return HELD + held.size() + String.join("", held);
     }
-    int tolerated =
-        Policy.parse(settings.policy()).width() - Policy.parse(settings.policy()).minimumBlocks();
+    int tolerated = Policy.parse(s.policy()).width() - Policy.parse(s.policy()).minimumBlocks();
     boolean writable = s.groups().stream().anyMatch(g -> g.missing() <= tolerated);
     return writable ? "" : "no placement group is writable";
   }

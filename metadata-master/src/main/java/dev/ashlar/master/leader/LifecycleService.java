@@ -32,8 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves {@code ashlar server} and {@code ashlar disk}, and ends maintenance on time. Actions run
- * one at a time on the admin thread, so each safety check sees the result of the previous action.
+ * Serves {@code ashlar server}, {@code disk} and {@code policy default}, and ends maintenance on
+ * time. Actions run one at a time on the admin thread, so each safety check sees the result of the
+ * previous action.
  */
 public final class LifecycleService {
   private static final Logger LOG = LoggerFactory.getLogger(LifecycleService.class);
@@ -61,7 +62,9 @@ public final class LifecycleService {
   }
 
   public static boolean handles(MasterRequest.Administer request) {
-    return request.action().startsWith("server-") || request.action().startsWith("disk-");
+    return request.action().startsWith("server-")
+        || request.action().startsWith("disk-")
+        || request.action().equals("default-policy");
   }
 
   /**
@@ -81,6 +84,9 @@ public final class LifecycleService {
     ClusterView view = liveness.snapshot();
     if (request.action().equals("disk-accept")) {
       return accept(arguments.getFirst(), view, force);
+    }
+    if (request.action().equals("default-policy")) {
+      return setDefaultPolicy(arguments.getFirst());
     }
     FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Managing servers and disks");
     LifecycleActions.Decision decision =
@@ -108,6 +114,13 @@ public final class LifecycleService {
       default ->
           throw new AshlarException(ErrorCode.INVALID, "Unknown action '" + request.action() + "'");
     };
+  }
+
+  private String setDefaultPolicy(String policy) throws AshlarException {
+    metadata.proposeAndWait(new LogCommand.SetPolicy(policy));
+    String message = "The default policy is now " + metadata.reload().cluster().policy();
+    LOG.info(message);
+    return message;
   }
 
   private static Duration millis(String text) throws AshlarException {

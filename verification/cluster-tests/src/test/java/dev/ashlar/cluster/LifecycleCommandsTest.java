@@ -1,12 +1,15 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -60,6 +63,29 @@ class LifecycleCommandsTest {
       cluster.run("disk", "fail", disk(cluster, 3)).mustSucceed();
       cluster.run("disk", "fail", disk(cluster, 4), "--force").mustSucceed();
       Await.until("the loss is logged", LIMIT, () -> cluster.logs().contains("Data loss: "));
+    }
+  }
+
+  @Test
+  void defaultPolicyChangesNewFilesAndSurvivesARestart(@TempDir Path dir) throws Exception {
+    String file = Files.writeString(dir.resolve("file"), "content").toString();
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
+      cluster.start();
+      cluster.run("put", file, "/old").mustSucceed();
+      expect(cluster.run("policy", "default", "rs-6-3"), 1, "needs 9 disks");
+      expect(cluster.run("policy", "default", "mirror-3"), 0, "is now mirror-3");
+      cluster.stopMasters();
+      cluster.start();
+      assertEquals("mirror-3", cluster.run("policy", "default").mustSucceed().out().strip());
+      cluster.run("put", file, "/new").mustSucceed();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        assertEquals("rs-2-1", fs.resolve("/old").attr().policy());
+        assertEquals("mirror-3", fs.resolve("/new").attr().policy());
+        assertThrows(
+            AshlarException.class, () -> fs.admin().administer("default-policy", List.of("rs-0")));
+      }
+      cluster.run("policy", "set", "/", "rs-2-1").mustSucceed();
+      expect(cluster.run("policy", "default", "mirror-2"), 0, "still get rs-2-1");
     }
   }
 
