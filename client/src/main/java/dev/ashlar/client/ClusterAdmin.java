@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -96,16 +97,15 @@ public final class ClusterAdmin {
     return masters.query(new MonitorRequest.GetActivity(), MonitorReply.Activity.class);
   }
 
-  /**
-   * Names the failures of a background job in health, until its next report and for at most half an
-   * hour. Needs credentials without limits.
-   */
-  public void reportJob(String job, List<String> failures) throws AshlarException {
-    var _ =
-        masters.query(
-            new MonitorRequest.ReportJob(
-                job, failures.stream().limit(MonitorRequest.ReportJob.MAX_FAILURES).toList()),
-            MasterReply.Done.class);
+  /** Returns the state of the background jobs and of the leader's duties. */
+  public List<JobStatus> jobs() throws AshlarException {
+    return monitor(new MonitorRequest.ListJobs(), MonitorReply.Jobs.class).jobs();
+  }
+
+  /** Sends a request about background jobs; for maintenance processes and gateways. */
+  public <T extends MasterReply> T monitor(MonitorRequest request, Class<T> reply)
+      throws AshlarException {
+    return masters.query(request, reply);
   }
 
   /** Returns one page of the files that would be unreadable without these disks. */

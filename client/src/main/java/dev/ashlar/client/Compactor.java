@@ -5,12 +5,13 @@ import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
 
 /**
  * Merges fragmented files, finishes policy changes, and empties mostly dead chunks and small packs.
- * Readers and writers are not disturbed, and clones keep sharing their data. The leading master
- * runs one; any client may run another. For one thread.
+ * Readers and writers are not disturbed, and clones keep sharing their data. The cluster runs one;
+ * any client may run another. For one thread.
  */
 public final class Compactor {
   /** The {@link ClientConfig#memoryBytes} that suffices for 32 blocks with the largest cells. */
@@ -53,6 +54,20 @@ public final class Compactor {
    * leaves alone. Fails while too few of them are back.
    */
   public int restorePolicies(BooleanSupplier proceed) throws AshlarException {
+    return restorePolicies(proceed, 0, 1);
+  }
+
+  /**
+   * Re-encodes one of {@code shares} disjoint parts of that data, so that several compactors can
+   * work at once.
+   *
+   * @param share from 0 to {@code shares - 1}
+   */
+  public int restorePolicies(BooleanSupplier proceed, int share, int shares)
+      throws AshlarException {
+    Objects.checkIndex(share, shares);
+    // Ids may rise in steps, so they are hashed first.
+    compaction.limitNarrowRoundsTo(id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share);
     return compatibility.compact(compaction, proceed, true, minPackAge);
   }
 }

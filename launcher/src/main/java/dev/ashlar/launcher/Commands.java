@@ -61,7 +61,8 @@ final class Commands {
             all.take("Serve data to programs", "mount umount volume nbd s3 csi"),
             all.take("Protect data", "snapshot policy quota replicate send receive metadata"),
             all.take(
-                "Check a cluster", "health status df console risk fsck scrub journal wait-healthy"),
+                "Check a cluster",
+                "health status jobs df console risk fsck scrub journal wait-healthy"),
             all.take("Change a cluster", "server disk masters security upgrade"),
             all.take("Run the servers", "master chunk-server prepare"),
             all.take("Test Ashlar itself", "simulate torture bench"));

@@ -5,6 +5,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.ProcessSetup;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.launcher.server.MaintenanceProcess;
 import java.util.List;
 
 /**
@@ -32,6 +33,9 @@ public final class Main {
     Terminal terminal = ProcessSetup.initialize();
     if (arguments.length > 0 && arguments[0].equals(AotTraining.COMMAND)) {
       return AotTraining.run(List.of(arguments).subList(1, arguments.length), terminal);
+    }
+    if (arguments.length > 0 && arguments[0].equals(MaintenanceProcess.COMMAND)) {
+      return MaintenanceProcess.run(List.of(arguments).subList(1, arguments.length));
     }
     return program(terminal).run(arguments);
   }

@@ -4,9 +4,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.DiskBackups;
 import dev.ashlar.master.backup.BackupFile;
-import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
@@ -17,6 +18,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
@@ -24,7 +26,7 @@ import org.slf4j.LoggerFactory;
 
 /** Backs the metadata up onto the cluster's own disks, and keeps the disks' manifests current. */
 @NullMarked
-public final class BackgroundBackup implements LeaderTask.Rounds {
+public final class BackgroundBackup implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundBackup.class);
 
   /** The longest pause between two checks of the manifests. */
@@ -33,27 +35,26 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
   /** A new cluster takes its first backup after this time at the latest. */
   private static final Duration FIRST = Duration.ofMinutes(10);
 
-  private final MasterServer master;
   private final AshlarFileSystem files;
   private final ClusterAdmin admin;
   private final Duration interval;
   private final long firstMs;
+  private final AtomicLong backupsDone = new AtomicLong();
   private String reported = "";
 
   /**
    * @param interval zero if the cluster takes no backups by itself
-   * @param startMs when this master started
+   * @param startMs when this process started
    */
-  public BackgroundBackup(
-      MasterServer master, AshlarFileSystem files, Duration interval, long startMs) {
-    this.master = master;
+  BackgroundBackup(AshlarFileSystem files, Duration interval, long startMs) {
     this.interval = interval;
     this.files = files;
     admin = files.admin();
     firstMs = startMs + Math.min(interval.toMillis(), FIRST.toMillis());
   }
 
-  public static Duration poll(Duration interval) {
+  @Override
+  public Duration pause() {
     return interval.isPositive() && interval.compareTo(PAUSE) < 0 ? interval : PAUSE;
   }
 
@@ -106,8 +107,7 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
   }
 
   @Override
-  public Duration run() throws IOException {
-    master.expectBackupsEvery(interval);
+  public void run() throws IOException {
     List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
     long nowMs = System.currentTimeMillis();
     // The last backup may be dated by a clock that was ahead.
@@ -121,11 +121,15 @@ public final class BackgroundBackup implements LeaderTask.Rounds {
       LOG.info(
           "Backed up the metadata of {} files onto the disks",
           take(admin, new SecureRandom().nextLong(), pin, this::report).files());
+      backupsDone.incrementAndGet();
     } else if (!backups.isEmpty() && canBackUp()) {
       admin.diskBackups().publish().forEach(this::report);
     }
+  }
 
-    return poll(interval);
+  @Override
+  public List<JobStatus.Count> progress() {
+    return List.of(new JobStatus.Count("backups_done", backupsDone.get()));
   }
 
   private boolean canBackUp() throws AshlarException {

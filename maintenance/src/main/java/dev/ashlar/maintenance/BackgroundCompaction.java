@@ -3,15 +3,19 @@ package dev.ashlar.maintenance;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.JobStatus;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs the compactor on the leading master, as a client of its own cluster. */
-public final class BackgroundCompaction implements LeaderTask.Rounds {
+/** Runs the compactor at an interval, and when a client waits for it. */
+final class BackgroundCompaction implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundCompaction.class);
 
   /** Small level-1 packs are left alone for this many rounds, as more may follow. */
@@ -22,86 +26,50 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
 
   private static final int MAX_SKIPPED_ROUNDS = 60;
 
-  private static final Duration NARROW_POLL = Duration.ofSeconds(3);
-
   private final Compactor compactor;
-  private final Compactor restorer;
   private final BooleanSupplier proceed;
-  private final BooleanSupplier hasNarrowData;
-  private final BooleanSupplier requested;
+  private final LongSupplier requests;
   private final Duration interval;
+  private final AtomicLong itemsDone = new AtomicLong();
+  private long servedRequests;
   private long nextRoundNs;
   private long nextRequestNs = System.nanoTime();
-  private long nextRestoreNs;
 
   /**
-   * @param requested whether a client waits for a round
+   * @param requests changes when a client begins to wait for a round
    * @param interval the pause between rounds
    */
-  public BackgroundCompaction(
-      AshlarFileSystem files,
-      BooleanSupplier proceed,
-      BooleanSupplier hasNarrowData,
-      BooleanSupplier requested,
-      Duration interval) {
-    this.requested = requested;
+  BackgroundCompaction(
+      AshlarFileSystem files, BooleanSupplier proceed, LongSupplier requests, Duration interval) {
+    this.requests = requests;
     this.proceed = proceed;
-    this.hasNarrowData = hasNarrowData;
     this.interval = interval;
     compactor = new Compactor(files, interval.multipliedBy(SETTLED_AFTER));
-    restorer = new Compactor(files, interval);
-    nextRestoreNs = System.nanoTime();
-    nextRoundNs = nextRestoreNs + interval.minus(poll(interval)).toNanos();
-  }
-
-  public static Duration poll(Duration interval) {
-    return interval.compareTo(NARROW_POLL) < 0 ? interval : NARROW_POLL;
+    nextRoundNs = System.nanoTime() + interval.toNanos();
   }
 
   @Override
-  public Duration run() {
-    if (restoreFirst()
-        && (System.nanoTime() - nextRoundNs >= 0
-            || (System.nanoTime() - nextRequestNs >= 0 && requested.getAsBoolean()))) {
-      long start = System.nanoTime();
+  public void run() {
+    long start = System.nanoTime();
+    long requested = requests.getAsLong();
+    if (start - nextRoundNs >= 0 || (start - nextRequestNs >= 0 && requested != servedRequests)) {
+      servedRequests = requested;
       long skipped = round();
       // Requests that find no work cannot keep the leader searching.
       long end = System.nanoTime();
       nextRequestNs = end + (skipped == 0 ? 0 : 10 * (end - start));
-      nextRoundNs = System.nanoTime() + interval.multipliedBy(1 + skipped).toNanos();
+      nextRoundNs = end + interval.multipliedBy(1 + skipped).toNanos();
     }
-    return poll(interval);
   }
 
   @Override
   public Map<String, Exception> failures() {
-    Map<String, Exception> all = new HashMap<>(compactor.failures());
-    if (hasNarrowData.getAsBoolean()) {
-      all.putAll(restorer.failures());
-    }
-    return all;
+    return compactor.failures();
   }
 
-  /** Runs before each step of a round, so narrow data never waits for ordinary compaction. */
-  private boolean restoreFirst() {
-    long start = System.nanoTime();
-    if (start - nextRestoreNs >= 0 && hasNarrowData.getAsBoolean()) {
-      try {
-        for (int files = restorer.restorePolicies(proceed);
-            files > 0;
-            files = restorer.restorePolicies(proceed)) {
-          LOG.info("Re-encoded the narrow data of {} files", files);
-          start = System.nanoTime();
-        }
-      } catch (AshlarException | RuntimeException e) {
-        LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
-      }
-      // A failed attempt may have been a long search, so back off in proportion.
-      long end = System.nanoTime();
-      nextRestoreNs =
-          end + Math.clamp(end - start, NARROW_POLL.toNanos() / 2, Duration.ofMinutes(1).toNanos());
-    }
-    return proceed.getAsBoolean();
+  @Override
+  public List<JobStatus.Count> progress() {
+    return List.of(new JobStatus.Count("items_done", itemsDone.get()));
   }
 
   /** Keeps an idle cluster from searching a long list of candidates again and again. */
@@ -113,7 +81,8 @@ public final class BackgroundCompaction implements LeaderTask.Rounds {
   private long round() {
     long start = System.nanoTime();
     try {
-      int compacted = compactor.round(this::restoreFirst);
+      int compacted = compactor.round(proceed);
+      itemsDone.addAndGet(compacted);
       if (compacted > 0) {
         LOG.info("Compacted {} files and chunks", compacted);
       }

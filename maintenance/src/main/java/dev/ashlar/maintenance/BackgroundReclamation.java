@@ -1,9 +1,12 @@
 package dev.ashlar.maintenance;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.volume.VolumeReclaimer;
 import java.time.Duration;
 import java.util.Map;
@@ -11,22 +14,25 @@ import org.jspecify.annotations.NullMarked;
 
 /** Cleans detached volumes, and passes the sizes of all volumes on to the leader's health check. */
 @NullMarked
-public final class BackgroundReclamation implements LeaderTask.Rounds {
-  /** The pause before the first round, and after a failure. */
-  public static final Duration PAUSE = Duration.ofSeconds(2);
-
-  private final MasterServer master;
+public final class BackgroundReclamation implements Job {
+  private final ClusterAdmin admin;
   private final VolumeReclaimer reclaimer;
+  private Duration pause = Duration.ofSeconds(2);
 
-  public BackgroundReclamation(MasterServer master, AshlarFileSystem files) {
-    this.master = master;
+  public BackgroundReclamation(AshlarFileSystem files) {
+    admin = files.admin();
     reclaimer = new VolumeReclaimer(files, RealWorld.INSTANCE);
   }
 
   @Override
-  public Duration run() throws AshlarException {
-    Duration pause = reclaimer.round();
-    master.reportVolumes(reclaimer.totals());
+  public void run() throws AshlarException {
+    pause = reclaimer.round();
+    var _ =
+        admin.monitor(new MonitorRequest.ReportVolumes(reclaimer.totals()), MasterReply.Done.class);
+  }
+
+  @Override
+  public Duration pause() {
     return pause;
   }
 

@@ -5,7 +5,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.ScheduledNames;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
@@ -17,21 +19,22 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes and removes the snapshots of all schedules. A name stands for a time slot, so a new leader
+ * Takes and removes the snapshots of all schedules. A name stands for a time slot, so a new primary
  * repeats none. A schedule acts on the inode of its directory; its path decides only its
  * {@linkplain FairShares share} of the turns.
  */
 @NullMarked
-public final class ScheduledSnapshots implements LeaderTask.Rounds {
+public final class ScheduledSnapshots implements Job {
   /** How soon a new schedule is noticed. */
   public static final Duration POLL = Duration.ofSeconds(1);
 
-  /** The clock of the previous leader may have been ahead by this much. */
+  /** The clock of the previous primary may have been ahead by this much. */
   private static final long SKEW_MS = 30_000;
 
   private static final long RETRY_MS = 30_000;
@@ -43,6 +46,7 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
   private final AshlarFileSystem files;
   private final World world;
   private final Volumes volumes;
+  private final AtomicLong snapshotsDone = new AtomicLong();
   private final FairShares<ScheduleDetails> turns = new FairShares<>(ScheduledSnapshots::place);
   private final Map<ScheduleDetails, Long> dueMs = new HashMap<>();
   private final Map<ScheduleDetails, Exception> failures = new HashMap<>();
@@ -58,7 +62,7 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
   }
 
   @Override
-  public Duration run() throws AshlarException {
+  public void run() throws AshlarException {
     Set<ScheduleDetails> schedules =
         new LinkedHashSet<>(
             anyScheduled.getAsBoolean() ? files.snapshots().scheduleDetails() : List.of());
@@ -74,6 +78,15 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
       }
       follow(next, nowMs);
     }
+  }
+
+  @Override
+  public List<JobStatus.Count> progress() {
+    return List.of(new JobStatus.Count("snapshots_done", snapshotsDone.get()));
+  }
+
+  @Override
+  public Duration pause() {
     long nextMs = dueMs.values().stream().min(Long::compare).orElse(Long.MAX_VALUE);
     return Duration.ofMillis(Math.clamp(nextMs - world.wallMs(), 1, POLL.toMillis()));
   }
@@ -141,13 +154,14 @@ public final class ScheduledSnapshots implements LeaderTask.Rounds {
             ? isLocked(protections.get(names.getLast())) || newestMs + schedule.lockMs() <= nowMs
             : create(
                 history, names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
+    snapshotsDone.addAndGet(taken ? 0 : 1);
     for (String old : expired.subList(0, Math.min(expired.size(), MAX_REMOVALS))) {
       history.remove(old);
     }
     if (lock.isPositive() && !locked) {
       history.lock(
           names.getLast(),
-          lock); // the lock is new or was refused, or the last leader did not get to it
+          lock); // the lock is new or was refused, or the last primary did not get to it
     }
     return expired.size() <= MAX_REMOVALS;
   }

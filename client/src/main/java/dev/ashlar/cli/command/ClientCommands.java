@@ -45,6 +45,7 @@ public final class ClientCommands {
             List.of(
                 new StatusCommand(),
                 new HealthCommand(),
+                new JobsCommand(),
                 new RiskCommand(),
                 new FsckCommand(volumes),
                 new UpgradeCommand(),

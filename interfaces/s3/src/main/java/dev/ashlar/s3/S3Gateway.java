@@ -4,8 +4,10 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
-import dev.ashlar.protocol.internal.FailureReport;
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.KeyCache;
 import dev.ashlar.s3.http.HttpServer;
@@ -14,8 +16,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -33,7 +33,6 @@ public final class S3Gateway implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(S3Gateway.class);
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);
 
-  private final FailureReport report = new FailureReport("upload-expiry");
   private final HttpServer server;
   private final ScheduledExecutorService sweeper;
 
@@ -63,33 +62,24 @@ public final class S3Gateway implements AutoCloseable {
             settings.tls,
             settings.limits,
             new RequestHandler(storage, authenticator, settings.domain, observer));
+    JobRunner runner =
+        new JobRunner("upload-expiry", "S3 gateway of " + settings.root, RealWorld.INSTANCE);
+    Job expiry = new UploadExpiry(storage, settings.uploadExpiry);
     sweeper =
         Executors.newSingleThreadScheduledExecutor(
             Thread.ofVirtual().name("s3-upload-expiry").factory());
     var _ =
         sweeper.scheduleWithFixedDelay(
-            () -> expire(storage, settings.uploadExpiry),
+            () -> run(expiry, runner, fs),
             0,
             Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
             TimeUnit.MILLISECONDS);
   }
 
-  private void expire(Storage storage, Duration expiry) {
-    Map<String, Exception> failures;
+  private static void run(Job job, JobRunner runner, AshlarFileSystem fs) {
+    var _ = runner.run(job);
     try {
-      failures =
-          new Uploads(storage).discardIdle("", storage.fs().admin().trustedTime().minus(expiry));
-    } catch (IOException | RuntimeException e) {
-      failures = Map.of(storage.root(), e);
-    }
-    List<HealthReason> reasons = report.update(failures, System.nanoTime());
-    try {
-      storage
-          .fs()
-          .admin()
-          .reportJob(
-              "upload-expiry " + storage.root(),
-              reasons.stream().map(HealthReason::message).toList());
+      var _ = fs.admin().monitor(runner.report(), MasterReply.Done.class);
     } catch (AshlarException | RuntimeException e) {
       LOG.debug(
           "Cannot report to health, will retry: {}", e.toString()); // the log has the failures

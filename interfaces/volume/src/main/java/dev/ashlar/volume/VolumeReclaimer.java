@@ -20,7 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reclaims the garbage of detached volumes. The leading master runs one. For one thread.
+ * Reclaims the garbage of detached volumes. The cluster runs one. For one thread.
  *
  * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
  * breaks that lease; one that cannot, because it or the cluster is too old, gets it between slices.
@@ -42,7 +42,7 @@ public final class VolumeReclaimer {
 
   private static final long MEMORY_BYTES = 16 << 20;
 
-  /** Enough for the log of a crashed gateway with the default memory. A master must not run out. */
+  /** Enough for the log of a crashed gateway with the default memory. */
   private static final long MAX_REPLAY_BYTES = 128 << 20;
 
   private static final long MIN_GARBAGE_BYTES = 1 << 20;

@@ -141,7 +141,8 @@ public final class EmbeddedCluster implements AutoCloseable {
       if (m.master()) {
         ServerArguments a = arguments(new MasterCommand(), arguments, terminal);
         return started(
-            MasterCommand.prepare(a, MasterCommand.config(a)).start(),
+            MasterCommand.prepare(a, MasterCommand.config(a), RunningMaster.Jobs.THIS_PROCESS)
+                .start(),
             START_TIMEOUT,
             formed,
             onlyMaster);

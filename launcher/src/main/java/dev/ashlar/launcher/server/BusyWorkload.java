@@ -4,12 +4,11 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ChangeWatcher;
 import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.maintenance.LeaderTask;
+import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.backup.BackupFile;
-import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -26,8 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes a trial cluster look like one in use. {@link #prepare} stores a volume, a quota, a snapshot
- * and a backup pin. The leading master runs the {@link #clients}, which therefore need no process
- * of their own and return after a failover.
+ * and a backup pin. The {@linkplain #addClients clients} are a maintenance job, so they need no
+ * process of their own and return after a failover.
  */
 @NullMarked
 public final class BusyWorkload {
@@ -67,17 +66,29 @@ public final class BusyWorkload {
     long deadline = System.nanoTime() + TIMEOUT.toNanos();
     while (fs.leaseHolder(volumes.identity(VOLUME)).isEmpty()) {
       if (System.nanoTime() - deadline > 0 || !pause(POLL.dividedBy(10))) {
-        throw new FailedException("The leading master has not attached the volume " + NAME);
+        throw new FailedException("The maintenance process has not attached the volume " + NAME);
       }
     }
   }
 
-  /** Watches the whole tree and keeps the volume attached while this master leads. */
-  public static LeaderTask clients(MasterServer master, MasterConfig config) {
-    return new LeaderTask(master, config, NAME, POLL, (fs, proceed) -> () -> run(fs, proceed));
+  /** Watches the whole tree and keeps the volume attached. */
+  public static void addClients(Worker worker) {
+    worker.runOnPrimary(NAME, Clients::new);
   }
 
-  private static Duration run(AshlarFileSystem fs, BooleanSupplier proceed) {
+  private record Clients(AshlarFileSystem fs, BooleanSupplier proceed) implements Job {
+    @Override
+    public void run() {
+      runClients(fs, proceed);
+    }
+
+    @Override
+    public Duration pause() {
+      return POLL;
+    }
+  }
+
+  private static void runClients(AshlarFileSystem fs, BooleanSupplier proceed) {
     Volumes volumes = volumes(fs);
     try {
       if (volumes.names().contains(VOLUME)) {
@@ -92,7 +103,6 @@ public final class BusyWorkload {
     } catch (AshlarException e) {
       LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
     }
-    return POLL;
   }
 
   /** Returns false if the thread was interrupted. */

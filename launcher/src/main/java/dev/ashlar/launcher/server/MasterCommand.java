@@ -166,7 +166,7 @@ public final class MasterCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
-    Start start = prepare(a, config);
+    Start start = prepare(a, config, RunningMaster.Jobs.OWN_PROCESS);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     String description = "Master " + config.name();
     return ServerRunner.serve(
@@ -184,14 +184,12 @@ public final class MasterCommand extends DescribedCommand {
   }
 
   /** Reads the settings of the background jobs. */
-  public static Start prepare(ServerArguments a, MasterConfig config) throws UsageException {
+  public static Start prepare(ServerArguments a, MasterConfig config, RunningMaster.Jobs jobs)
+      throws UsageException {
     Duration repackEvery = repackEvery(a);
     Duration backupEvery = backupEvery(a);
     boolean busy = a.on(BusyWorkload.NAME);
-    return () -> {
-      RunningMaster master = RunningMaster.start(config, repackEvery, backupEvery);
-      return busy ? master.busy() : master;
-    };
+    return () -> RunningMaster.start(config, repackEvery, backupEvery, busy, jobs);
   }
 
   private static RunningMaster serve(

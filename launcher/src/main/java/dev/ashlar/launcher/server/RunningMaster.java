@@ -1,86 +1,56 @@
 package dev.ashlar.launcher.server;
 
-import dev.ashlar.maintenance.BackgroundBackup;
-import dev.ashlar.maintenance.BackgroundCompaction;
-import dev.ashlar.maintenance.BackgroundReclamation;
-import dev.ashlar.maintenance.LeaderTask;
-import dev.ashlar.maintenance.ScheduledSnapshots;
+import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
-import dev.ashlar.protocol.RealWorld;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.List;
-import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
-/** A running master together with the background jobs that it runs while it leads. */
+/**
+ * A running master together with its maintenance jobs.
+ *
+ * @param stopMaintenance waits until the jobs have ended
+ */
 @NullMarked
-public record RunningMaster(MasterConfig config, MasterServer server, List<LeaderTask> tasks)
+public record RunningMaster(MasterConfig config, MasterServer server, Runnable stopMaintenance)
     implements AutoCloseable {
+  /** Where the maintenance jobs run. */
+  public enum Jobs {
+    OWN_PROCESS,
+    THIS_PROCESS
+  }
+
   /**
    * Starts a master.
    *
-   * @param repackEvery the pause between compaction rounds
-   * @param backupEvery the interval of metadata backups onto the disks; zero for none
+   * @param busy whether the jobs include the clients of {@code up --busy}
    */
-  public static RunningMaster start(MasterConfig config, Duration repackEvery, Duration backupEvery)
+  public static RunningMaster start(
+      MasterConfig config, Duration repackEvery, Duration backupEvery, boolean busy, Jobs jobs)
       throws IOException {
+    MasterServer server;
     try {
-      long startMs = System.currentTimeMillis();
-      MasterServer server = MasterServer.start(config);
-      return new RunningMaster(
-          config,
-          server,
-          List.of(
-              new LeaderTask(
-                  server,
-                  config,
-                  "compactor",
-                  BackgroundCompaction.poll(repackEvery),
-                  (files, proceed) ->
-                      new BackgroundCompaction(
-                          files,
-                          proceed,
-                          server::hasNarrowData,
-                          server::takeCompactionRequest,
-                          repackEvery)),
-              new LeaderTask(
-                  server,
-                  config,
-                  "volume-cleaner",
-                  BackgroundReclamation.PAUSE,
-                  (files, _) -> new BackgroundReclamation(server, files)),
-              new LeaderTask(
-                  server,
-                  config,
-                  "backup",
-                  BackgroundBackup.poll(backupEvery),
-                  (files, _) -> new BackgroundBackup(server, files, backupEvery, startMs)),
-              new LeaderTask(
-                  server,
-                  config,
-                  "snapshot-schedule",
-                  ScheduledSnapshots.POLL,
-                  (files, _) ->
-                      new ScheduledSnapshots(server::hasSchedules, files, RealWorld.INSTANCE))));
+      server = MasterServer.start(config);
     } catch (IOException e) {
       throw ServerRunner.explainBindFailure(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
     }
-  }
-
-  /** Returns this master, which from now on also runs the clients of {@code up --busy}. */
-  public RunningMaster busy() {
+    Worker.Settings settings =
+        new Worker.Settings(
+            config.name(), config.clientAddress(), config.credentials(), repackEvery, backupEvery);
     return new RunningMaster(
         config,
         server,
-        Stream.concat(tasks.stream(), Stream.of(BusyWorkload.clients(server, config))).toList());
+        switch (jobs) {
+          case OWN_PROCESS -> new MaintenanceProcess(server, settings, busy)::close;
+          case THIS_PROCESS -> MaintenanceProcess.startJobs(settings, busy)::close;
+        });
   }
 
   @Override
   public void close() {
-    tasks.forEach(LeaderTask::close);
+    stopMaintenance.run();
     server.close();
   }
 }

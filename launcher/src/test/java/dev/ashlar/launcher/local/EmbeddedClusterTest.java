@@ -33,7 +33,11 @@ class EmbeddedClusterTest {
 
   private static RunningMaster master(Path dir) throws IOException {
     return RunningMaster.start(
-        MasterConfig.of("m1", dir, free(), free(), List.of()), Duration.ofHours(1), Duration.ZERO);
+        MasterConfig.of("m1", dir, free(), free(), List.of()),
+        Duration.ofHours(1),
+        Duration.ZERO,
+        false,
+        RunningMaster.Jobs.THIS_PROCESS);
   }
 
   private static String free() throws IOException {

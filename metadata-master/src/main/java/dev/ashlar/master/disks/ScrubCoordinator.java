@@ -12,7 +12,9 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.ScrubReply;
@@ -21,9 +23,11 @@ import dev.ashlar.protocol.message.ScrubRequest;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +83,32 @@ public final class ScrubCoordinator {
         ? new ScrubReply.Located("", null)
         : new ScrubReply.Located(
             group.policy(), ChunkLocator.forReading(0, row, group, view, background, false));
+  }
+
+  /** The chunk servers run the scrub, and their heartbeats make up its status as a job. */
+  public JobStatus job(Topology topology) {
+    List<ScrubReport> disks =
+        status(topology).disks().stream()
+            .map(ScrubReply.Disk::report)
+            .filter(Objects::nonNull)
+            .toList();
+    List<ScrubReport.Pass> passes =
+        disks.stream().flatMap(disk -> Stream.of(disk.checksums(), disk.parity())).toList();
+    long mismatches = disks.stream().mapToLong(disk -> disk.mismatchedChunks().length).sum();
+    long passesLeft =
+        passes.stream().filter(pass -> pass.activity() != ScrubReport.Activity.IDLE).count();
+    return new JobStatus(
+        "scrub",
+        "chunk servers",
+        passesLeft > 0,
+        mismatches > 0,
+        0,
+        List.of(new JobStatus.Count("passes_left", passesLeft)),
+        passes.stream().mapToLong(ScrubReport.Pass::completedMs).min().orElse(0),
+        mismatches > 0 ? wallMs.getAsLong() : 0,
+        mismatches > 0
+            ? "Parity does not match the data in " + Plural.of(mismatches, "chunk")
+            : "");
   }
 
   private ScrubReply.Status status(Topology topology) {

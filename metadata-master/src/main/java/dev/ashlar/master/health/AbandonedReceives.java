@@ -6,7 +6,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.FailureReport;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.HealthReason;
@@ -35,7 +35,7 @@ public final class AbandonedReceives {
             HealthReason.warn(
                 CODE,
                 "A transfer into "
-                    + FailureReport.printable(Inodes.path(t, directory))
+                    + JobRunner.printable(Inodes.path(t, directory))
                     + " was abandoned, so the directory has a part of it and gets no snapshots",
                 "Run the receive or replicate again, or restore the newest complete snapshot; see 'ashlar snapshot list'"));
       }
@@ -52,7 +52,7 @@ public final class AbandonedReceives {
             HealthReason.warn(
                 CODE,
                 "A transfer into a volume was abandoned, and "
-                    + FailureReport.printable(name)
+                    + JobRunner.printable(name)
                     + " holds its data",
                 "Run the receive or replicate again, or remove that snapshot with 'ashlar volume rm'"));
       }

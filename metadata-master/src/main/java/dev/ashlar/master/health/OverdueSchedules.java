@@ -5,7 +5,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.SnapshotNames;
-import dev.ashlar.protocol.internal.FailureReport;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
@@ -42,7 +42,7 @@ public final class OverdueSchedules {
               HealthReason.warn(
                   "SCHEDULE_OVERDUE",
                   "The scheduled snapshot of "
-                      + FailureReport.printable(
+                      + JobRunner.printable(
                           s.volume().isEmpty()
                               ? Inodes.path(t, s.directory())
                               : "volume " + s.volume())

@@ -3,7 +3,6 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
-import dev.ashlar.master.health.ExternalJobs;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
@@ -36,7 +35,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -70,8 +68,7 @@ public final class HealthMonitor {
   private final ClusterEventLog events;
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
-  private final Map<String, List<HealthReason>> jobs = new ConcurrentSkipListMap<>();
-  private final ExternalJobs externalJobs;
+
   private long loggedNs;
   private boolean allReported;
   private volatile boolean warm;
@@ -88,8 +85,7 @@ public final class HealthMonitor {
     traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
         new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
-    externalJobs = new ExternalJobs(metadata.world()::nanoTime);
-    checks.add(_ -> externalJobs.reasons());
+
     OverdueSchedules overdue = new OverdueSchedules();
     checks.add(_ ->
         metadata.read(txn ->
@@ -98,7 +94,6 @@ public final class HealthMonitor {
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(txn -> AbandonedReceives.reasons(new Tables(txn))));
-    checks.add(_ -> jobs.values().stream().flatMap(List::stream).toList());
   }
 
   static List<HealthReason> pendingUpgrade(int level) {
@@ -114,17 +109,8 @@ public final class HealthMonitor {
   }
 
   /** Records the totals of all volumes, whose sizes are not in the metadata. */
-  public void reportVolumes(HealthReport.Provisioning totals) {
+  public MasterReply.Done reportVolumes(HealthReport.Provisioning totals) {
     volumes = totals;
-  }
-
-  /** Replaces the reasons that a background job has reported. */
-  public void reportJob(String job, List<HealthReason> reasons) {
-    jobs.put(job, reasons);
-  }
-
-  public MasterReply.Done reportJob(MonitorRequest.ReportJob report) {
-    externalJobs.report(report);
     return new MasterReply.Done();
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.backup.RecoveryNotesService;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
+import dev.ashlar.master.health.JobBoard;
 import dev.ashlar.master.health.SecurityChecks;
 import dev.ashlar.master.journal.DiskCalls;
 import dev.ashlar.master.journal.JournalGate;
@@ -38,7 +39,10 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -72,10 +76,11 @@ public final class Leader {
   private final LongSupplier clock;
   private final LongSupplier wallMs;
   private final ClusterClock clusterClock;
-  private final Runnable askMasterClocks;
+  private final Job askMasterClocks;
   private final LivenessTracker liveness;
   private final StoppedServers stopped;
   private final HealthMonitor health;
+  private final JobBoard jobs;
   private final TaskDispatcher dispatcher;
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
@@ -152,6 +157,8 @@ public final class Leader {
     health =
         new HealthMonitor(
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
+    jobs = new JobBoard(config.name(), world);
+    health.register(_ -> jobs.reasons());
     dispatcher = new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
     health.register(_ -> clusterClock.healthReasons(config.name()));
     leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
@@ -254,6 +261,10 @@ public final class Leader {
     return health;
   }
 
+  public JobBoard jobs() {
+    return jobs;
+  }
+
   public ContentService content() {
     return content;
   }
@@ -324,34 +335,42 @@ public final class Leader {
     masters = masters();
     tokenIssuer.update(topology, clock.getAsLong());
     compensateForPause();
-    duty("check the clock", clusterClock::run);
-    duty("ask for the masters' clocks", askMasterClocks);
-    duty("log cluster events", () -> health.run(topology));
-    duty("sample traffic", () -> health.sampleTraffic(() -> healing.status(0).bytesPerSecond()));
-    duty("expire tasks", dispatcher::expire);
-    duty(
-        "give up on silent servers",
-        () -> dispatcher.failUnlessLive(liveness.freeSlots().keySet()));
-    duty("record the history", rollback::run);
-    duty("keep the recovery notes", () -> notes.run(topology));
+    jobs.runDuty("clock", clusterClock::run);
+    jobs.runDuty("master-clocks", askMasterClocks);
+    jobs.runDuty("event-log", () -> health.run(topology));
+    jobs.runDuty("traffic", () -> health.sampleTraffic(() -> healing.status(0).bytesPerSecond()));
+    jobs.runDuty("task-expiry", dispatcher::expire);
+    jobs.runDuty("silent-servers", () -> dispatcher.failUnlessLive(liveness.freeSlots().keySet()));
+    jobs.runDuty("history", rollback::run);
+    jobs.runDuty("recovery-notes", () -> notes.run(topology));
 
-    duty("migrate and reclaim extents", () -> contentMaintenance.run(!rollback.held()));
+    jobs.runDuty("extents", () -> contentMaintenance.run(!rollback.held()));
     if (rollback.held()) {
-      duty("count redundancy", () -> healing.survey(topology));
+      jobs.runDuty("redundancy-survey", () -> healing.survey(topology));
       return; // the remaining duties move or delete data
     }
-    duty("continue large commands", metadata.continuations()::run);
-    duty(
-        "look after leases",
-        () -> leases.run(() -> isShortOfSpace(topology), clusterClock.trustedMs()));
-    duty("end backup pins", () -> backups.run(() -> isShortOfSpace(topology)));
-    duty("end snapshot locks", locks::run);
-    duty("fold and delete journals", () -> journals.run(topology));
-    duty("keep house", () -> housekeeping.run(topology, liveness.snapshot()));
-    duty("track drains and maintenance", () -> lifecycle.run(topology));
-    duty("audit digests", () -> digestAudit.run(topology));
-    duty("heal", () -> healing.run(topology));
-    duty("delete", () -> deleter.run(topology));
+    jobs.runDuty("large-commands", metadata.continuations()::run);
+    jobs.runDuty(
+        "leases", () -> leases.run(() -> isShortOfSpace(topology), clusterClock.trustedMs()));
+    jobs.runDuty("backup-pins", () -> backups.run(() -> isShortOfSpace(topology)));
+    jobs.runDuty("snapshot-locks", locks::run);
+    jobs.runDuty("journals", () -> journals.run(topology));
+    jobs.runDuty("housekeeping", () -> housekeeping.run(topology, liveness.snapshot()));
+    jobs.runDuty("drains", () -> lifecycle.run(topology));
+    jobs.runDuty("digest-audit", () -> digestAudit.run(topology));
+    jobs.runDuty("healing", Job.measured(() -> healing.run(topology), this::healingProgress));
+    jobs.runDuty(
+        "deletion",
+        Job.measured(
+            () -> deleter.run(topology),
+            () -> List.of(new JobStatus.Count("chunks_left", topology.cluster().deletions()))));
+  }
+
+  private List<JobStatus.Count> healingProgress() {
+    ClusterStatus.Rebuild rebuild = healing.status(0);
+    return List.of(
+        new JobStatus.Count("blocks_done", rebuild.doneBlocks()),
+        new JobStatus.Count("blocks_left", rebuild.pendingBlocks()));
   }
 
   private boolean isShortOfSpace(Topology topology) {
@@ -365,15 +384,6 @@ public final class Leader {
       LOG.warn("The leader stood still for {} ms", pausedNs / 1_000_000);
       leases.paused(pausedNs);
       liveness.paused(pausedNs);
-    }
-  }
-
-  /** A bug in one duty must not stop the others. */
-  private static void duty(String description, Runnable duty) {
-    try {
-      duty.run();
-    } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("Leader task '{}' failed unexpectedly, will retry", description, e);
     }
   }
 

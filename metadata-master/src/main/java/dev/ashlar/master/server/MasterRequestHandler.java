@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LifecycleService;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -159,7 +160,10 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Administer a -> administer(r, a, node);
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
-      case MonitorRequest.ReportJob job -> pooled(r, () -> leader.health().reportJob(job));
+      case MonitorRequest.ReportJob job ->
+          pooled(r, () -> new JobService(node.metadata(), leader).report(job));
+      case MonitorRequest.ReportVolumes v ->
+          pooled(r, () -> leader.health().reportVolumes(v.totals()));
       case MonitorRequest.GetTrustedTime _ ->
           pooled(r, () -> new MonitorReply.TrustedTime(leader.clock().trustedMs()));
       case MasterRequest.ReportBad b ->

@@ -1,28 +1,20 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
-import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.placement.Narrowing;
-import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.FatalHandler;
-import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
-import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -229,50 +221,11 @@ public final class MasterServer implements AutoCloseable {
     return Optional.ofNullable(closed ? null : node).map(n -> n.status().of(null));
   }
 
-  /** Gives the health check the totals of all volumes. Ignored unless this master leads. */
-  public void reportVolumes(HealthReport.Provisioning totals) {
+  /** Makes health warn if no maintenance process runs. Ignored unless this master leads. */
+  public void expectMaintenance() {
     Optional.ofNullable(node)
         .map(n -> n.leadership().leader())
-        .ifPresent(leader -> leader.health().reportVolumes(totals));
-  }
-
-  /**
-   * Replaces the reasons that a background job adds to health. Ignored unless this master leads.
-   */
-  public void reportJob(String job, List<HealthReason> reasons) {
-    Optional.ofNullable(node)
-        .map(n -> n.leadership().leader())
-        .ifPresent(leader -> leader.health().reportJob(job, reasons));
-  }
-
-  /** Tells the health check how often backups are due. Ignored unless this master leads. */
-  public void expectBackupsEvery(Duration interval) {
-    Optional.ofNullable(node)
-        .map(n -> n.leadership().leader())
-        .ifPresent(leader -> leader.backups().expectEvery(interval));
-  }
-
-  /** Whether this master leads and narrow chunks are waiting to be re-encoded. */
-  public boolean hasNarrowData() {
-    MasterNode n = node;
-    if (n == null || !leads()) {
-      return false;
-    }
-    Topology topology = n.metadata().topology();
-    return n.metadata().read(txn -> Narrowing.chunks(topology, new Tables(txn))) > 0;
-  }
-
-  /** Whether a client has begun to wait for this leader's compactor since the last call. */
-  public boolean takeCompactionRequest() {
-    MasterNode n = node;
-    Leader leader = n == null ? null : n.leadership().leader();
-    return leader != null && leader.content().takeCompactionRequest();
-  }
-
-  /** Whether this master leads and any snapshots are scheduled. */
-  public boolean hasSchedules() {
-    MasterNode n = node;
-    return n != null && leads() && n.metadata().read(txn -> Schedules.any(new Tables(txn)));
+        .ifPresent(leader -> leader.jobs().expectWorkers());
   }
 
   public MasterConfig config() {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.BlockQueries;
@@ -45,6 +46,8 @@ record QueryDispatcher(IdentityService identities) {
       case JournalRequest j -> leader.journals().answer(j);
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
       case MonitorRequest.GetActivity _ -> leader.health().activity();
+      case MonitorRequest.CheckIn worker -> new JobService(node.metadata(), leader).checkIn(worker);
+      case MonitorRequest.ListJobs _ -> new JobService(node.metadata(), leader).list();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
       case MasterRequest.BlockReport b -> leader.reports().process(b);

@@ -12,8 +12,8 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.maintenance.BackgroundReclamation;
-import dev.ashlar.maintenance.LeaderTask;
 import dev.ashlar.maintenance.ScheduledSnapshots;
+import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -39,7 +39,6 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -47,7 +46,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The leader's background jobs, with items that a tenant has made hostile. */
+/** The maintenance jobs, with items that a tenant has made hostile. */
 class BackgroundJobsTest {
   private static final String OLD = "auto-20200101-000000";
   private static final long HOUR_MS = 3_600_000;
@@ -92,12 +91,6 @@ class BackgroundJobsTest {
 
   private static ScheduledSnapshots schedules(AshlarFileSystem client) {
     return new ScheduledSnapshots(() -> true, client, RealWorld.INSTANCE);
-  }
-
-  private static LeaderTask run(
-      MasterServer master, String name, Function<AshlarFileSystem, LeaderTask.Rounds> job) {
-    return new LeaderTask(
-        master, master.config(), name, Duration.ofMillis(20), (files, _) -> job.apply(files));
   }
 
   private static MasterServer leader() {
@@ -160,7 +153,11 @@ class BackgroundJobsTest {
       });
       ScheduledSnapshots job = schedules(client.files());
       InProcessCluster.await(
-          "all snapshots", () -> job.run() != null && Set.copyOf(served).size() == 21);
+          "all snapshots",
+          () -> {
+            job.run();
+            return Set.copyOf(served).size() == 21;
+          });
     }
     assertEquals(1, served.stream().distinct().toList().indexOf(quiet));
   }
@@ -192,9 +189,9 @@ class BackgroundJobsTest {
     fs.symlink(directory, "alias", "/secret");
     schedule("/.volumes", "alias", 1_000);
 
-    MasterServer leader = leader();
-    try (LeaderTask _ = run(leader, "schedule", BackgroundJobsTest::schedules);
-        LeaderTask _ = run(leader, "cleaner", files -> new BackgroundReclamation(leader, files))) {
+    try (Worker worker = InProcessCluster.worker(leader())) {
+      worker.runOnPrimary("schedule", (files, _) -> schedules(files));
+      worker.runOnPrimary("cleaner", (files, _) -> new BackgroundReclamation(files));
       InProcessCluster.await(
           "health to name both",
           () ->
@@ -244,22 +241,22 @@ class BackgroundJobsTest {
   @Test
   void jobSurvivesABugAndMovesToTheNextLeader() throws Exception {
     AtomicBoolean broken = new AtomicBoolean(true);
-    Map<Integer, LeaderTask> tasks = new TreeMap<>();
+    Map<Integer, Worker> tasks = new TreeMap<>();
     Set<Integer> running = ConcurrentHashMap.newKeySet();
-    MASTERS.forEach((number, master) ->
-        tasks.put(
-            number,
-            run(
-                master,
-                "trial",
-                _ ->
-                    () -> {
-                      if (broken.get()) {
-                        throw new IllegalStateException("planted");
-                      }
-                      running.add(number);
-                      return Duration.ofMillis(20);
-                    })));
+    MASTERS.forEach((number, master) -> {
+      tasks.put(number, InProcessCluster.worker(master));
+      tasks
+          .get(number)
+          .runOnPrimary(
+              "trial",
+              (_, _) ->
+                  () -> {
+                    if (broken.get()) {
+                      throw new IllegalStateException("planted");
+                    }
+                    running.add(number);
+                  });
+    });
     try {
       InProcessCluster.await("health to name the job", () -> failing("trial").contains("planted"));
       broken.set(false);
@@ -280,7 +277,7 @@ class BackgroundJobsTest {
       MASTERS.put(first, cluster.startMaster(first));
       cluster.start();
     } finally {
-      tasks.values().forEach(LeaderTask::close);
+      tasks.values().forEach(Worker::close);
     }
   }
 }

@@ -7,7 +7,7 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.server.BusyWorkload;
-import dev.ashlar.maintenance.LeaderTask;
+import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
@@ -52,7 +52,7 @@ final class InProcessCluster implements AutoCloseable {
   private final List<Integer> serverPorts = new ArrayList<>();
   private final Map<Integer, MasterServer> masters = new TreeMap<>();
   private final Map<Integer, ChunkServer> servers = new TreeMap<>();
-  private final Map<Integer, LeaderTask> busyClients = new TreeMap<>();
+  private final Map<Integer, Worker> busyClients = new TreeMap<>();
   private boolean busy = true;
   private boolean prepared;
   private final List<String> fatal = new CopyOnWriteArrayList<>();
@@ -170,7 +170,8 @@ final class InProcessCluster implements AutoCloseable {
     MasterServer master = MasterServer.start(config, (why, _) -> fatal.add(why));
     masters.put(number, master);
     if (busy) {
-      busyClients.put(number, BusyWorkload.clients(master, config));
+      busyClients.put(number, worker(master));
+      BusyWorkload.addClients(busyClients.get(number));
     }
     return master;
   }
@@ -196,6 +197,18 @@ final class InProcessCluster implements AutoCloseable {
                         Duration.ofDays(14),
                         64L << 20)),
             credentials(name, IdentityRole.CHUNK_SERVER)));
+  }
+
+  /** Starts a master's worker, without any job. */
+  static Worker worker(MasterServer master) {
+    MasterConfig config = master.config();
+    return new Worker(
+        new Worker.Settings(
+            config.name(),
+            config.clientAddress(),
+            config.credentials(),
+            Duration.ofHours(1),
+            Duration.ZERO));
   }
 
   Path masterDir(int number) {

@@ -235,6 +235,9 @@ class MonitoringTest {
     browser.awaitText("tbody", "0 B of 1 MiB");
     browser.awaitText("tbody", "1 of 10");
     assertEquals(0, browser.count("main img"));
+    open("jobs");
+    browser.awaitText("tbody", "maintenance of master-");
+    browser.awaitText("tbody", "blocks left 0");
     cluster.run("metadata", "backup").mustSucceed();
     open("snapshots");
     browser.awaitText(".tiles", " ago");

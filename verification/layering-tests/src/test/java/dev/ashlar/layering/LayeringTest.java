@@ -61,7 +61,7 @@ class LayeringTest {
 
   @ArchTest
   static final ArchRule MAINTENANCE_USES_ONLY_THE_PUBLIC_CLIENT =
-      never(MAINTENANCE, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
+      never(MAINTENANCE, MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
 
   @ArchTest
   static final ArchRule PROTOCOL_USES_NO_OTHER_MODULE =

@@ -11,8 +11,14 @@ import java.util.logging.LogRecord;
  * stack trace. Line breaks in the message are escaped.
  */
 final class LogLineFormatter extends Formatter {
+  /** The logger name of a line that another process has formatted. */
+  static final String RELAYED = "relayed";
+
   @Override
   public String format(LogRecord r) {
+    if (RELAYED.equals(r.getLoggerName())) {
+      return r.getMessage() + "\n";
+    }
     StringBuilder line = new StringBuilder(200);
     line.append(r.getInstant().truncatedTo(java.time.temporal.ChronoUnit.MILLIS))
         .append(' ')

@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
 import java.util.logging.Level;
+import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 
 /** Configures the log destination of this process. SLF4J is bound to java.util.logging. */
@@ -79,6 +80,13 @@ public final class Logs {
           "Cannot create the directory of " + log + "; choose another --log", e);
     }
     return log;
+  }
+
+  /** Copies a line from the log of a child process into this process's log. */
+  public static void relay(String line) {
+    LogRecord record = new LogRecord(Level.WARNING, line);
+    record.setLoggerName(LogLineFormatter.RELAYED);
+    ROOT.log(record);
   }
 
   private static void removeHandlers() {

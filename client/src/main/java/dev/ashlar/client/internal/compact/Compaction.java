@@ -25,6 +25,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +73,7 @@ public final class Compaction {
   /** The policies that lacked disks in this round. */
   private final Set<String> unwritable = new HashSet<>();
 
+  private LongPredicate inShare = _ -> true;
   private boolean narrowOnly;
   private int compacted;
   private @Nullable Exception failure;
@@ -84,6 +86,11 @@ public final class Compaction {
   /** The failures of the last round, by the names of their files and chunks. */
   public Map<String, Exception> failures() {
     return failed.byName();
+  }
+
+  /** Limits re-encoding to the small files and the chunks of large files with these ids. */
+  public void limitNarrowRoundsTo(LongPredicate ids) {
+    inShare = ids;
   }
 
   /** Visits either the data that has a narrow policy, or all other candidates. */
@@ -169,16 +176,20 @@ public final class Compaction {
             && (narrowOnly || Objects.equals(mergedVersions.get(attr.inode()), attr.version()))) {
           continue;
         }
-        if (attr.size() <= services.config().packBytes()) {
-          smallByPolicy.computeIfAbsent(attr.policy(), _ -> new ArrayList<>()).add(attr);
-        } else {
+        if (!isSmall(attr)) {
           attempt(proceed, attr.policy(), List.of(attr), one -> rewrite(one, proceed));
+        } else if (!narrowOnly || inShare.test(attr.inode())) {
+          smallByPolicy.computeIfAbsent(attr.policy(), _ -> new ArrayList<>()).add(attr);
         }
       }
       smallByPolicy.forEach(
           (policy, files) -> attempt(proceed, policy, files, part -> rewrite(part, proceed)));
       after = page.next();
     } while (after != 0 && proceed.getAsBoolean());
+  }
+
+  private boolean isSmall(Attr file) {
+    return file.size() <= services.config().packBytes();
   }
 
   /** Merges and re-encodes files of one policy into shared chunks. */
@@ -218,7 +229,7 @@ public final class Compaction {
             policy,
             from,
             narrowOnly
-                ? narrow
+                ? narrow.and(extent -> isSmall(file) || inShare.test(extent.chunk().id()))
                 : narrow.negate().and(foreign.or(extent -> extent.length() < large)));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
@@ -266,6 +277,7 @@ public final class Compaction {
               .masters()
               .query(new ExtentRequest.ListFrozenNarrowChunks(after, PAGE), ChunkCandidates.class);
       page.chunks().stream()
+          .filter(candidate -> inShare.test(candidate.chunk()))
           .collect(Collectors.groupingBy(ChunkCandidate::policy, TreeMap::new, Collectors.toList()))
           .forEach((policy, batch) ->
               attempt(

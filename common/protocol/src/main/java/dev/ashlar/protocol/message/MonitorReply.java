@@ -18,4 +18,25 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
   /** A time by which data may expire, in ms since 1970. It can be late, but is not ahead. */
   @Tag(4192)
   record TrustedTime(long ms) implements MonitorReply {}
+
+  /**
+   * The work of one maintenance process.
+   *
+   * @param primary whether it runs the jobs that run once per cluster
+   * @param share its position among the {@code shares} processes that divide the other jobs
+   * @param narrowChunks how many wait to be re-encoded
+   * @param compactionRequests changes when a client has begun to wait for compaction
+   */
+  @Tag(4199)
+  record Assignment(
+      boolean primary,
+      int share,
+      int shares,
+      long narrowChunks,
+      boolean hasSchedules,
+      long compactionRequests)
+      implements MonitorReply {}
+
+  @Tag(4202)
+  record Jobs(List<JobStatus> jobs) implements MonitorReply {}
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import java.time.Duration;
 import java.util.List;
 
 /** Requests that serve health and the web console. */
@@ -26,13 +27,38 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   record GetConsole(boolean login) implements MonitorRequest {}
 
   /**
-   * Replaces the failures of a job that runs outside the masters. Health shows them for half an
-   * hour. Answered by {@link MasterReply.Done}.
+   * Replaces the state of a job that runs in a gateway. The leader keeps it for half an hour.
+   * Answered by {@link MasterReply.Done}.
+   *
+   * @param failures the messages for health
    */
   @Tag(4190)
-  record ReportJob(String job, List<String> failures) implements MonitorRequest {
+  record ReportJob(JobStatus status, List<String> failures) implements MonitorRequest {
     public static final int MAX_FAILURES = 100;
   }
+
+  /**
+   * The heartbeat of a master's maintenance process. Answered by {@link MonitorReply.Assignment}.
+   *
+   * @param backupEveryMs how often it takes a metadata backup; 0 for never
+   */
+  @Tag(4198)
+  record CheckIn(String master, List<ReportJob> jobs, long backupEveryMs)
+      implements MonitorRequest {
+    /** An assignment ends this long after the check-in. */
+    public static final Duration TIMEOUT = Duration.ofSeconds(5);
+  }
+
+  /**
+   * The totals of all volumes, whose sizes are not in the metadata. Answered by {@link
+   * MasterReply.Done}.
+   */
+  @Tag(4200)
+  record ReportVolumes(HealthReport.Provisioning totals) implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Jobs}. */
+  @Tag(4201)
+  record ListJobs() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.TrustedTime}. */
   @Tag(4191)

@@ -52,7 +52,7 @@ class RoleTableTest {
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
+      GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
       """;
 
   private static final String OBJECTS = "ReportJob PutDirectory Remove Verify ";
@@ -91,7 +91,7 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "Introduce Join ReadNotes WriteNotes FenceJournal DeleteJournal"
+            + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),

@@ -126,6 +126,7 @@ public final class Console {
           Page.of(QuotaUsage.fullestFirst(reader.fs().quotas().list()), offset(request, "offset"));
       case "/api/replication" ->
           ReplicationView.read(reader.fs(), System.currentTimeMillis(), offset(request, "offset"));
+      case "/api/jobs" -> Page.of(reader.fs().admin().jobs(), offset(request, "offset"));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
@@ -49,11 +50,33 @@ public final class ClusterMetrics {
     metrics.protection();
     try {
       AshlarFileSystem fs = reader.fs();
+      fs.admin().jobs().forEach(metrics::job);
       // In a secure cluster, clients that are confined to one tree can read the metrics too.
       QuotaMetrics.collect(out, fs.quotas().list(), fs.credentials() == null);
     } catch (AshlarException e) {
-      LOG.info("A scrape lacks the quotas: {}", e.getMessage());
+      LOG.info("A scrape lacks the jobs or the quotas: {}", e.getMessage());
     }
+  }
+
+  private void job(JobStatus job) {
+    Samples of =
+        out.with("name", job.name()).with("runner", job.runner()); // Prometheus takes "job"
+    of.gauge("job_failing", "1 if the last round of a background job has failed.", job.failing());
+    of.counter("job_rounds", "Rounds of a background job.", job.rounds());
+    of.gauge(
+        "job_last_success_timestamp_seconds",
+        "When a round last succeeded; 0 if none has.",
+        job.lastSuccessMs() / 1e3);
+    of.gauge(
+        "job_last_error_timestamp_seconds",
+        "When a round last failed; 0 if none has.",
+        job.lastErrorMs() / 1e3);
+    of.gauges(
+        "job_progress",
+        "The work that a background job has done, or has left.",
+        "count",
+        job.progress().stream()
+            .collect(Collectors.toMap(JobStatus.Count::name, JobStatus.Count::value, Math::max)));
   }
 
   private void health() {

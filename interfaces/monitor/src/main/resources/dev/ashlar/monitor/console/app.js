@@ -3,6 +3,7 @@ import { get } from './api.js';
 import { html, update } from './dom.js';
 import { badge, empty, notice } from './widgets.js';
 import * as files from './views/files.js';
+import * as jobs from './views/jobs.js';
 import * as overview from './views/overview.js';
 import * as quotas from './views/quotas.js';
 import * as replication from './views/replication.js';
@@ -12,7 +13,7 @@ import * as volumes from './views/volumes.js';
 import * as whatIf from './views/what-if.js';
 
 const VIEWS = new Map(
-  Object.entries({ overview, servers, volumes, files, snapshots, replication, quotas, 'what-if': whatIf }));
+  Object.entries({ overview, servers, volumes, files, snapshots, replication, quotas, jobs, 'what-if': whatIf }));
 const STATUS_INTERVAL_MS = 2000;
 const VIEW_INTERVAL_MS = 10_000;
 const UNAUTHORIZED = 401;

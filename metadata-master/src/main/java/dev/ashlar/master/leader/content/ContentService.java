@@ -35,7 +35,7 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /** Answers requests about extents and the feature level during one term. Thread-safe. */
@@ -57,7 +57,7 @@ public final class ContentService {
   private final LeaseMonitor leases;
   private final ReadPins pins;
   private final FeatureUpgrade upgrade;
-  private final AtomicBoolean compactionWanted = new AtomicBoolean();
+  private final AtomicLong compactionRequests = new AtomicLong();
 
   public ContentService(Metadata metadata, LeaseMonitor leases) {
     this.metadata = metadata;
@@ -66,14 +66,13 @@ public final class ContentService {
     upgrade = new FeatureUpgrade(metadata, metadata.world()::nanoTime);
   }
 
-  /** Notes that a client has tried to move data that only the leader's compactor may move. */
+  /** Notes that a client has tried to move data that only the cluster's compactor may move. */
   public void requestCompaction() {
-    compactionWanted.set(true);
+    compactionRequests.incrementAndGet();
   }
 
-  /** Whether compaction was requested since the last call. */
-  public boolean takeCompactionRequest() {
-    return compactionWanted.getAndSet(false);
+  public long compactionRequests() {
+    return compactionRequests.get();
   }
 
   public void heard(MasterRequest.Heartbeat h) {

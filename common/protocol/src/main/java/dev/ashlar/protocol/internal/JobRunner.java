@@ -1,0 +1,167 @@
+package dev.ashlar.protocol.internal;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Runs the rounds of one job, logs its failures and keeps its status. One thread runs the rounds;
+ * any may ask for the report.
+ */
+@NullMarked
+public final class JobRunner {
+  private static final Logger LOG = LoggerFactory.getLogger(JobRunner.class);
+
+  /**
+   * These usually pass, or follow from a state of the cluster that has a health code of its own.
+   */
+  private static final Set<ErrorCode> TEMPORARY =
+      EnumSet.of(
+          ErrorCode.NOT_LEADER,
+          ErrorCode.RETRY,
+          ErrorCode.TIMEOUT,
+          ErrorCode.UNAVAILABLE,
+          ErrorCode.PERMISSION,
+          ErrorCode.NO_SPACE,
+          ErrorCode.LEASE_LOST,
+          ErrorCode.CONFLICT,
+          ErrorCode.VERSION_GONE,
+          ErrorCode.SESSION_EXPIRED,
+          ErrorCode.DATA_AWAY);
+
+  private static final Duration TEMPORARY_LIMIT = Duration.ofMinutes(2);
+  private static final int MAX_MESSAGE_LENGTH = 1_000;
+
+  private final String name;
+  private final String runner;
+  private final World world;
+  private final Map<String, Long> failingSinceNs = new HashMap<>();
+  private Job current = () -> {};
+  private boolean running;
+  private long rounds;
+  private long lastSuccessMs;
+  private long lastErrorMs;
+  private String lastError = "";
+  private List<String> lastingFailures = List.of();
+
+  /**
+   * @param runner names the process for users
+   */
+  public JobRunner(String name, String runner, World world) {
+    this.name = name;
+    this.runner = runner;
+    this.world = world;
+  }
+
+  /** Runs one round, and returns false if it threw. Not even a bug ends the caller's thread. */
+  public boolean run(Job job) {
+    synchronized (this) {
+      current = job;
+      running = true;
+    }
+    try {
+      job.run();
+      record(job.failures());
+      return true;
+    } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
+      Map<String, Throwable> failures = new HashMap<>(job.failures());
+      failures.put("", e);
+      record(failures);
+      return false;
+    }
+  }
+
+  /** The status, and the failures that last long enough for health. */
+  public ReportJob report() {
+    Job job;
+    synchronized (this) {
+      job = current;
+    }
+    List<JobStatus.Count> progress = job.progress(); // may take the job's locks
+    synchronized (this) {
+      return new ReportJob(
+          new JobStatus(
+              name,
+              runner,
+              running,
+              !failingSinceNs.isEmpty(),
+              rounds,
+              progress,
+              lastSuccessMs,
+              lastErrorMs,
+              lastError),
+          lastingFailures);
+    }
+  }
+
+  /**
+   * @param failures by the names of the items; the empty name is the whole job
+   */
+  private synchronized void record(Map<String, ? extends Throwable> failures) {
+    running = false;
+    rounds++;
+    failingSinceNs.keySet().retainAll(failures.keySet());
+    if (failures.isEmpty()) {
+      lastSuccessMs = world.wallMs();
+      lastingFailures = List.of();
+      return;
+    }
+    lastErrorMs = world.wallMs();
+    long nowNs = world.nanoTime();
+    List<String> lasting = new ArrayList<>();
+    new TreeMap<String, Throwable>(failures)
+        .forEach((item, e) -> {
+          boolean expected = e instanceof IOException;
+          boolean temporary =
+              e instanceof AshlarException known
+                  && TEMPORARY.contains(known.code())
+                  && known.reason() != ErrorReason.READ_ONLY_SNAPSHOT;
+          lastError =
+              "The "
+                  + name
+                  + " job fails"
+                  + (item.isEmpty() ? "" : " for " + printable(item))
+                  + ": "
+                  + printable(expected ? String.valueOf(e.getMessage()) : e.toString());
+          Long sinceNs = failingSinceNs.putIfAbsent(item, nowNs);
+          if (sinceNs == null) {
+            LOG.atLevel(temporary ? Level.INFO : expected ? Level.WARN : Level.ERROR)
+                .setCause(expected ? null : e)
+                .log(lastError);
+          }
+          if (!temporary || (sinceNs != null && nowNs - sinceNs > TEMPORARY_LIMIT.toNanos())) {
+            lasting.add(lastError);
+          }
+        });
+    lastingFailures = lasting.stream().limit(ReportJob.MAX_FAILURES).toList();
+  }
+
+  /** Tenants choose the names, which must neither forge lines nor overflow the report. */
+  public static String printable(String text) {
+    return printable(text, MAX_MESSAGE_LENGTH);
+  }
+
+  public static String printable(String text, int length) {
+    StringBuilder shown = new StringBuilder();
+    text.codePoints()
+        .limit(length)
+        .forEach(c -> shown.appendCodePoint(Character.isISOControl(c) ? '?' : c));
+    return shown.toString();
+  }
+}

@@ -1,0 +1,31 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.internal.Job;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+
+/** Aborts the multipart uploads that have been idle for too long. */
+@NullMarked
+final class UploadExpiry implements Job {
+  private final Storage storage;
+  private final Duration expiry;
+  private Map<String, Exception> failures = Map.of();
+
+  UploadExpiry(Storage storage, Duration expiry) {
+    this.storage = storage;
+    this.expiry = expiry;
+  }
+
+  @Override
+  public void run() throws IOException {
+    failures =
+        new Uploads(storage).discardIdle("", storage.fs().admin().trustedTime().minus(expiry));
+  }
+
+  @Override
+  public Map<String, Exception> failures() {
+    return failures;
+  }
+}

@@ -1,0 +1,115 @@
+package dev.ashlar.maintenance;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Compactor;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MonitorReply.Assignment;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Re-encodes the data that got a narrower code during an outage. Each thread of each maintenance
+ * process takes a fixed share of it. Shares that overlap for a moment cost only a useless copy.
+ */
+@NullMarked
+final class BackgroundReencoding implements Job {
+  private static final Logger LOG = LoggerFactory.getLogger(BackgroundReencoding.class);
+
+  /** The same on all hosts, because the shares are numbered across them. */
+  private static final int THREADS = 3;
+
+  static final long MEMORY_BYTES = THREADS * Compactor.MEMORY_BYTES;
+
+  private static final Duration POLL = Duration.ofSeconds(1);
+  private static final Duration MIN_BACKOFF = Duration.ofSeconds(3);
+  private static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
+
+  private final Supplier<Assignment> assignments;
+  private final List<Compactor> compactors;
+  private final AtomicLong filesDone = new AtomicLong();
+  private final Map<String, Exception> failures = new ConcurrentHashMap<>();
+  private Duration pause = POLL;
+
+  BackgroundReencoding(AshlarFileSystem files, Supplier<Assignment> assignments) {
+    this.assignments = assignments;
+    compactors = Stream.generate(() -> new Compactor(files, Duration.ZERO)).limit(THREADS).toList();
+  }
+
+  @Override
+  public void run() {
+    failures.clear();
+    pause = POLL;
+    Assignment assigned = assignments.get();
+    if (assigned.narrowChunks() == 0) {
+      return;
+    }
+    long startNs = System.nanoTime();
+    long before = filesDone.get();
+    try (ExecutorService threads =
+        Executors.newThreadPerTaskExecutor(
+            Thread.ofPlatform().daemon().name("re-encoder-", 1).factory())) {
+      IntStream.range(0, THREADS)
+          .forEach(thread -> threads.execute(() -> reencode(assigned, thread)));
+    }
+    if (filesDone.get() > before) {
+      LOG.info("Re-encoded the narrow data of {} files", filesDone.get() - before);
+    } else if (isCurrent(assigned)) {
+      // The round may have been a long search, which every share repeats.
+      long searchNs = (System.nanoTime() - startNs) * assigned.shares() * THREADS;
+      pause = Duration.ofNanos(Math.clamp(searchNs, MIN_BACKOFF.toNanos(), MAX_BACKOFF.toNanos()));
+    }
+  }
+
+  private void reencode(Assignment assigned, int thread) {
+    Compactor compactor = compactors.get(thread);
+    try {
+      int files;
+      do {
+        files =
+            compactor.restorePolicies(
+                () -> isCurrent(assigned),
+                assigned.share() * THREADS + thread,
+                assigned.shares() * THREADS);
+        filesDone.addAndGet(files);
+      } while (files > 0);
+    } catch (AshlarException | RuntimeException e) {
+      LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
+    }
+    failures.putAll(compactor.failures());
+  }
+
+  private boolean isCurrent(Assignment assigned) {
+    Assignment now = assignments.get();
+    return now.share() == assigned.share() && now.shares() == assigned.shares();
+  }
+
+  @Override
+  public Map<String, Exception> failures() {
+    return failures;
+  }
+
+  @Override
+  public List<JobStatus.Count> progress() {
+    return List.of(
+        new JobStatus.Count("files_done", filesDone.get()),
+        new JobStatus.Count("chunks_left", assignments.get().narrowChunks()));
+  }
+
+  @Override
+  public Duration pause() {
+    return pause;
+  }
+}

@@ -1,0 +1,36 @@
+package dev.ashlar.maintenance;
+
+import dev.ashlar.protocol.RealWorld;
+import org.jspecify.annotations.NullMarked;
+
+/** The jobs of a master's maintenance process. */
+@NullMarked
+public final class Maintenance {
+  private Maintenance() {}
+
+  public static Worker start(Worker.Settings settings) {
+    long startMs = System.currentTimeMillis();
+    Worker worker = new Worker(settings);
+    worker.runOnPrimary(
+        "compactor",
+        (files, proceed) ->
+            new BackgroundCompaction(
+                files,
+                proceed,
+                () -> worker.assignment().compactionRequests(),
+                settings.compactEvery()));
+    worker.runOnPrimary("volume-cleaner", (files, _) -> new BackgroundReclamation(files));
+    worker.runOnPrimary(
+        "backup", (files, _) -> new BackgroundBackup(files, settings.backupEvery(), startMs));
+    worker.runOnPrimary(
+        "snapshot-schedule",
+        (files, _) ->
+            new ScheduledSnapshots(
+                () -> worker.assignment().hasSchedules(), files, RealWorld.INSTANCE));
+    worker.runEverywhere(
+        "re-encoder",
+        BackgroundReencoding.MEMORY_BYTES,
+        (files, _) -> new BackgroundReencoding(files, worker::assignment));
+    return worker;
+  }
+}

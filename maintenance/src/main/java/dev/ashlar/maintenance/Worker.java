@@ -1,0 +1,192 @@
+package dev.ashlar.maintenance;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Compactor;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.MonitorReply.Assignment;
+import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import dev.ashlar.protocol.security.Credentials;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs jobs on behalf of one master, each on a thread and a client of its own. It checks in with
+ * the leader every second, and starts and stops the jobs as the leader assigns them.
+ */
+@NullMarked
+public final class Worker implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Duration CHECK_IN_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration RETRY = Duration.ofSeconds(1);
+  private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
+  private static final long CHECK_IN_MEMORY_BYTES = 16 << 20;
+  private static final Assignment UNASSIGNED = new Assignment(false, 0, 0, 0, false, 0);
+
+  /**
+   * @param master the name of the master
+   * @param address its client address
+   * @param compactEvery the pause between compaction rounds
+   * @param backupEvery the interval of metadata backups onto the disks; zero for none
+   */
+  public record Settings(
+      String master,
+      String address,
+      @Nullable Credentials credentials,
+      Duration compactEvery,
+      Duration backupEvery) {}
+
+  /** Creates a job each time that it is assigned to this worker. */
+  @FunctionalInterface
+  public interface JobFactory {
+    /**
+     * @param proceed becomes false when the job should end its round
+     */
+    Job create(AshlarFileSystem files, BooleanSupplier proceed);
+  }
+
+  private record Slot(JobRunner runner, BooleanSupplier assigned) {}
+
+  private final Settings settings;
+  private final List<Slot> slots = new CopyOnWriteArrayList<>();
+  private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private Assignment assignment = UNASSIGNED;
+  private long assignedNs;
+  private volatile boolean closed;
+
+  /** Starts to check in, without any job. */
+  public Worker(Settings settings) {
+    this.settings = settings;
+    start("check-in", this::checkIn);
+  }
+
+  /** Adds a job that runs in one worker of the cluster. */
+  public void runOnPrimary(String name, JobFactory factory) {
+    add(name, () -> assignment().primary(), Compactor.MEMORY_BYTES, factory);
+  }
+
+  /** Adds a job that runs in every worker. */
+  void runEverywhere(String name, long memoryBytes, JobFactory factory) {
+    add(name, () -> assignment().shares() > 0, memoryBytes, factory);
+  }
+
+  /** It assigns nothing once it is out of date, such as after a pause of this process. */
+  synchronized Assignment assignment() {
+    return closed || System.nanoTime() - assignedNs > CheckIn.TIMEOUT.toNanos()
+        ? UNASSIGNED
+        : assignment;
+  }
+
+  private synchronized void assign(Assignment next, long askedNs) {
+    assignment = next;
+    assignedNs = askedNs;
+    notifyAll();
+  }
+
+  private synchronized void await(BooleanSupplier assigned) throws InterruptedException {
+    while (!closed && !assigned.getAsBoolean()) {
+      wait(CheckIn.TIMEOUT.toMillis());
+    }
+  }
+
+  private void checkIn() throws InterruptedException {
+    try (AshlarFileSystem files = connect(CHECK_IN_MEMORY_BYTES, CheckIn.TIMEOUT)) {
+      while (!closed) {
+        long askedNs = System.nanoTime();
+        List<ReportJob> jobs =
+            slots.stream()
+                .filter(slot -> slot.assigned.getAsBoolean())
+                .map(slot -> slot.runner.report())
+                .toList();
+        CheckIn request = new CheckIn(settings.master, jobs, settings.backupEvery.toMillis());
+        assign(files.admin().monitor(request, Assignment.class), askedNs);
+        Thread.sleep(CHECK_IN_INTERVAL);
+      }
+    } catch (AshlarException | RuntimeException e) {
+      // A leader of release 0.4.0 refuses the request, and runs the jobs itself.
+      LOG.debug("Cannot check in with the leader, will retry: {}", e.toString());
+    }
+  }
+
+  private void add(String name, BooleanSupplier assigned, long memoryBytes, JobFactory factory) {
+    JobRunner runner = new JobRunner(name, "maintenance of " + settings.master, RealWorld.INSTANCE);
+    slots.add(new Slot(runner, assigned));
+    start(
+        name,
+        () -> {
+          await(assigned);
+          try (AshlarFileSystem files = connect(memoryBytes, MASTER_DEADLINE)) {
+            Job job = factory.create(files, assigned);
+            Thread.sleep(job.pause());
+            while (assigned.getAsBoolean()) {
+              boolean completed = runner.run(job);
+              Thread.sleep(completed || job.pause().compareTo(RETRY) > 0 ? job.pause() : RETRY);
+            }
+          } catch (AshlarException | RuntimeException e) {
+            var _ =
+                closed
+                    || runner.run(() -> {
+                      throw e;
+                    });
+          }
+        });
+  }
+
+  private AshlarFileSystem connect(long memoryBytes, Duration deadline) throws AshlarException {
+    if (closed) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "The maintenance process is stopping");
+    }
+    // The address is listed twice, so that the client tries no neighboring ports.
+    return AshlarFileSystem.connect(
+        ClientConfig.of(List.of(settings.address, settings.address))
+            .withMemoryBytes(memoryBytes)
+            .withMasterDeadline(deadline),
+        settings.credentials);
+  }
+
+  private interface Attempt {
+    void run() throws InterruptedException;
+  }
+
+  /** Repeats an attempt on a new thread until this worker is closed. */
+  private void start(String name, Attempt attempt) {
+    Runnable loop =
+        () -> {
+          try {
+            while (!closed) {
+              attempt.run();
+              Thread.sleep(RETRY.dividedBy(4));
+            }
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // closed
+          }
+        };
+    threads.add(Thread.ofPlatform().daemon().name(settings.master + "-" + name).start(loop));
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    threads.forEach(Thread::interrupt);
+    long deadlineNs = System.nanoTime() + STOP_TIMEOUT.toNanos();
+    try {
+      for (Thread thread : threads) {
+        var _ = thread.join(Duration.ofNanos(deadlineNs - System.nanoTime()));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,172 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * The leader's view of all jobs during one term: its own duties, and what maintenance processes and
+ * gateways report. It also divides the work among the maintenance processes. Thread-safe.
+ */
+@NullMarked
+public final class JobBoard {
+  private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(30);
+  private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
+  private static final int MAX_SENDERS = 64;
+  private static final int MAX_JOBS_PER_SENDER = 16;
+  private static final int MAX_COUNTS = 8;
+  private static final int MAX_NAME_LENGTH = 200;
+  private static final int MAX_MESSAGE_LENGTH = 3_000;
+
+  /**
+   * @param primary whether this process runs the jobs that run once per cluster
+   */
+  public record Share(boolean primary, int index, int count) {}
+
+  private record Received(long atNs, List<ReportJob> jobs) {}
+
+  private final String leader;
+  private final World world;
+  private final long startNs;
+  private final Map<String, JobRunner> duties = new ConcurrentSkipListMap<>();
+  private final SequencedMap<String, Received> workers = new LinkedHashMap<>();
+  private final SequencedMap<String, Received> gateways = new LinkedHashMap<>();
+  private long checkedInNs;
+  private boolean expectsWorkers;
+
+  public JobBoard(String leader, World world) {
+    this.leader = leader;
+    this.world = world;
+    startNs = world.nanoTime();
+    checkedInNs = startNs;
+  }
+
+  /** Runs one round of a duty. For the duty thread. */
+  public void runDuty(String name, Job duty) {
+    var _ =
+        duties.computeIfAbsent(name, _ -> new JobRunner(name, "leader " + leader, world)).run(duty);
+  }
+
+  public synchronized void report(ReportJob job) {
+    ReportJob bounded = bounded(job);
+    store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded));
+  }
+
+  /** From now on health warns if no maintenance process checks in. */
+  public synchronized void expectWorkers() {
+    expectsWorkers = true;
+  }
+
+  /** The leader's own maintenance process is the primary. Another takes over while it is silent. */
+  public synchronized Share checkIn(CheckIn worker) {
+    String name = name(worker.master());
+    checkedInNs = world.nanoTime();
+    store(
+        workers,
+        name,
+        worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList());
+    expire();
+    List<String> live = workers.keySet().stream().sorted().toList();
+    boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
+    String primary = termIsNew || live.contains(leader) ? leader : live.getFirst();
+    return new Share(name.equals(primary), live.indexOf(name), live.size());
+  }
+
+  /** The jobs of other processes first, then the duties. */
+  public List<JobStatus> statuses() {
+    return reports().map(ReportJob::status).toList();
+  }
+
+  public List<HealthReason> reasons() {
+    Stream<HealthReason> failing =
+        reports()
+            .flatMap(job -> job.failures().stream())
+            .distinct()
+            .map(message ->
+                HealthReason.warn(
+                    "JOB_FAILING",
+                    message,
+                    "Remove the cause, or the item. The job retries it, and serves the others meanwhile"));
+    return Stream.concat(absence().stream(), failing).toList();
+  }
+
+  private synchronized List<HealthReason> absence() {
+    return expectsWorkers && world.nanoTime() - checkedInNs > MAINTENANCE_ABSENCE.toNanos()
+        ? List.of(
+            HealthReason.warn(
+                "MAINTENANCE_DOWN",
+                "No master's maintenance process runs, so schedules, metadata backups and compaction have stopped",
+                "Look for the cause in the log of master " + leader))
+        : List.of();
+  }
+
+  private Stream<ReportJob> reports() {
+    return Stream.concat(received().stream(), duties.values().stream().map(JobRunner::report));
+  }
+
+  private synchronized List<ReportJob> received() {
+    expire();
+    return Stream.concat(workers.values().stream(), gateways.values().stream())
+        .flatMap(received -> received.jobs.stream())
+        .sorted(
+            Comparator.comparing((ReportJob job) -> job.status().name())
+                .thenComparing(job -> job.status().runner()))
+        .toList();
+  }
+
+  private void store(SequencedMap<String, Received> senders, String sender, List<ReportJob> jobs) {
+    senders.putLast(sender, new Received(world.nanoTime(), jobs));
+    if (senders.size() > MAX_SENDERS) {
+      senders.pollFirstEntry();
+    }
+  }
+
+  private void expire() {
+    long nowNs = world.nanoTime();
+    workers.values().removeIf(r -> nowNs - r.atNs > CheckIn.TIMEOUT.toNanos());
+    gateways.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
+  }
+
+  /** Any client without limits can send a report, so its text is cut and made printable. */
+  private static ReportJob bounded(ReportJob job) {
+    JobStatus s = job.status();
+    List<JobStatus.Count> progress =
+        s.progress().stream()
+            .limit(MAX_COUNTS)
+            .map(c -> new JobStatus.Count(name(c.name()), c.value()))
+            .toList();
+    return new ReportJob(
+        new JobStatus(
+            name(s.name()),
+            name(s.runner()),
+            s.running(),
+            s.failing(),
+            s.rounds(),
+            progress,
+            s.lastSuccessMs(),
+            s.lastErrorMs(),
+            message(s.lastError())),
+        job.failures().stream().limit(ReportJob.MAX_FAILURES).map(JobBoard::message).toList());
+  }
+
+  private static String name(String text) {
+    return JobRunner.printable(text, MAX_NAME_LENGTH);
+  }
+
+  private static String message(String text) {
+    return JobRunner.printable(text, MAX_MESSAGE_LENGTH);
+  }
+}

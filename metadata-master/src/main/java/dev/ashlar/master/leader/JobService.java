@@ -1,0 +1,47 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.health.JobBoard;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorReply.Assignment;
+import dev.ashlar.protocol.message.MonitorRequest;
+import java.time.Duration;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+
+/** Answers the requests about background jobs. */
+@NullMarked
+public record JobService(Metadata metadata, Leader leader) {
+  public Assignment checkIn(MonitorRequest.CheckIn worker) {
+    JobBoard.Share share = leader.jobs().checkIn(worker);
+    if (share.primary()) {
+      leader.backups().expectEvery(Duration.ofMillis(worker.backupEveryMs()));
+    }
+    Topology topology = metadata.topology();
+    return metadata.read(txn ->
+        new Assignment(
+            share.primary(),
+            share.index(),
+            share.count(),
+            Narrowing.chunks(topology, new Tables(txn)),
+            Schedules.any(new Tables(txn)),
+            leader.content().compactionRequests()));
+  }
+
+  public MasterReply.Done report(MonitorRequest.ReportJob job) {
+    leader.jobs().report(job);
+    return new MasterReply.Done();
+  }
+
+  public MonitorReply.Jobs list() {
+    JobStatus scrub = leader.scrubs().job(metadata.topology());
+    return new MonitorReply.Jobs(
+        Stream.concat(Stream.of(scrub), leader.jobs().statuses().stream()).toList());
+  }
+}

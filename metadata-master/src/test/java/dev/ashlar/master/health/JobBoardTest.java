@@ -1,0 +1,123 @@
+package dev.ashlar.master.health;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.health.JobBoard.Share;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import java.lang.reflect.Proxy;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class JobBoardTest {
+  private long seconds = 1;
+
+  /** The board uses only the clocks. */
+  private final World world =
+      (World)
+          Proxy.newProxyInstance(
+              World.class.getClassLoader(),
+              new Class<?>[] {World.class},
+              (_, method, _) ->
+                  seconds * (method.getName().equals("wallMs") ? 1_000 : 1_000_000_000));
+
+  private final JobBoard board = new JobBoard("m2", world);
+
+  private Share checkIn(String master, ReportJob... jobs) {
+    return board.checkIn(new CheckIn(master, List.of(jobs), 0));
+  }
+
+  private List<String> codes() {
+    return board.reasons().stream().map(HealthReason::code).toList();
+  }
+
+  private static ReportJob failing(String name) {
+    return new ReportJob(
+        new JobStatus(name, "r", false, true, 1, List.of(), 0, 1, "bad"), List.of("bad"));
+  }
+
+  @Test
+  void anotherWorkerIsPrimaryOnlyWhileTheLeadersIsSilent() {
+    assertEquals(new Share(false, 0, 1), checkIn("m1"));
+    assertEquals(new Share(true, 1, 2), checkIn("m2"));
+    assertEquals(new Share(false, 2, 3), checkIn("m3"));
+    seconds += 6;
+    assertEquals(new Share(true, 0, 1), checkIn("m1"));
+    assertEquals(new Share(false, 1, 2), checkIn("m3"));
+    assertEquals(new Share(true, 1, 3), checkIn("m2"));
+    assertEquals(new Share(false, 0, 3), checkIn("m1"));
+  }
+
+  @Test
+  void failuresOfASilentWorkerGiveWayToItsAbsence() {
+    board.expectWorkers();
+    checkIn("m2", failing("backup"));
+    assertEquals(List.of("JOB_FAILING"), codes());
+    seconds += 6;
+    assertEquals(List.of(), codes());
+    seconds += 60;
+    assertEquals(List.of("MAINTENANCE_DOWN"), codes());
+    checkIn("m1");
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void dutyKeepsItsLastErrorAfterItRecovers() {
+    board.runDuty(
+        "healing",
+        () -> {
+          throw new IllegalStateException("planted");
+        });
+    assertTrue(board.statuses().getFirst().failing());
+    assertEquals(List.of("JOB_FAILING"), codes());
+    seconds = 5;
+    List<JobStatus.Count> progress = List.of(new JobStatus.Count("blocks_left", 3));
+    board.runDuty("healing", Job.measured(() -> {}, () -> progress));
+    assertEquals(
+        List.of(
+            new JobStatus(
+                "healing",
+                "leader m2",
+                false,
+                false,
+                2,
+                progress,
+                5_000,
+                1_000,
+                "The healing job fails: java.lang.IllegalStateException: planted")),
+        board.statuses());
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void temporaryErrorReachesHealthOnlyIfItLasts() {
+    Job slow =
+        () -> {
+          throw new AshlarException(ErrorCode.TIMEOUT, "slow");
+        };
+    board.runDuty("leases", slow);
+    assertEquals(List.of(), codes());
+    seconds += 121;
+    board.runDuty("leases", slow);
+    assertEquals(List.of("JOB_FAILING"), codes());
+  }
+
+  @Test
+  void reportsOfGatewaysAreBoundedAndPrintable() {
+    for (int i = 0; i < 100; i++) {
+      board.report(failing(i + "\n" + "x".repeat(10_000)));
+    }
+    assertEquals(64, board.statuses().size());
+    String name = board.statuses().getFirst().name();
+    assertEquals(200, name.length());
+    assertFalse(name.contains("\n"));
+  }
+}
