@@ -67,8 +67,8 @@ final class BackgroundReencoding implements Job {
     if (filesDone.get() > before) {
       LOG.info("Re-encoded the narrow data of {} files", filesDone.get() - before);
     } else if (isCurrent(assigned)) {
-      // The round may have been a long search, which every share repeats.
-      long searchNs = (System.nanoTime() - startNs) * assigned.shares() * THREADS;
+      // The round may have been a long search, so back off in proportion.
+      long searchNs = System.nanoTime() - startNs;
       pause = Duration.ofNanos(Math.clamp(searchNs, MIN_BACKOFF.toNanos(), MAX_BACKOFF.toNanos()));
     }
   }
