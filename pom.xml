@@ -19,6 +19,7 @@
     <module>common/lmdb</module>
     <module>metadata-master</module>
     <module>chunk-server</module>
+    <module>common/http</module>
     <module>interfaces/volume</module>
     <module>interfaces/mount</module>
     <module>interfaces/s3</module>
@@ -61,6 +62,7 @@
   <dependencyManagement><dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>erasure</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>linux</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>http</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>lmdb</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId><version>${project.version}</version></dependency>

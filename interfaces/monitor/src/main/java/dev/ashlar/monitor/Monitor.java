@@ -2,16 +2,19 @@ package dev.ashlar.monitor;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.http.HttpServer;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.console.Console;
-import dev.ashlar.monitor.http.HttpListener;
+import dev.ashlar.monitor.http.RequestAdapter;
 import dev.ashlar.monitor.metrics.ClusterMetrics;
 import dev.ashlar.monitor.metrics.LocalMetrics;
 import dev.ashlar.monitor.metrics.Metrics;
 import dev.ashlar.protocol.security.Credentials;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.net.ssl.SSLEngine;
@@ -25,13 +28,15 @@ import org.slf4j.LoggerFactory;
  */
 public final class Monitor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
+  private static final HttpServer.Limits LIMITS =
+      new HttpServer.Limits(128, Duration.ofSeconds(10), Duration.ofSeconds(75));
 
   private final @Nullable Credentials credentials;
   private final Metrics metrics = new Metrics();
   private final List<MasterServer> masters = new CopyOnWriteArrayList<>();
   private final List<ClusterReader> readers = new CopyOnWriteArrayList<>();
   private final Routes routes;
-  private final HttpListener listener;
+  private final HttpServer listener;
   private final String url;
   private @Nullable Console console;
 
@@ -47,11 +52,11 @@ public final class Monitor implements AutoCloseable {
     metrics.add(out -> LocalMetrics.process(out, version, credentials));
     routes = new Routes(settings, credentials, metrics, servers);
     listener =
-        new HttpListener(
+        new HttpServer(
             settings.address(),
-            HttpListener.Limits.DEFAULT,
-            credentials == null ? null : () -> newEngine(credentials),
-            routes::answer);
+            credentials == null ? null : _ -> new SslHandler(newEngine(credentials)),
+            LIMITS,
+            new RequestAdapter(routes::answer));
     url = settings.url(credentials != null, listener.port());
     LOG.info("Serving HTTP at {}", url);
     if (credentials == null && !settings.address().getAddress().isLoopbackAddress()) {

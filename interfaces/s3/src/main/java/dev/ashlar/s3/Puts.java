@@ -1,8 +1,8 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.http.Exchange;
 import dev.ashlar.s3.auth.Payload;
-import dev.ashlar.s3.http.Exchange;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;

@@ -1,12 +1,12 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.http.Exchange;
+import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.Signature;
-import dev.ashlar.s3.http.Exchange;
-import dev.ashlar.s3.http.HttpServer;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;

@@ -1,6 +1,6 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.http.Exchange;
+import dev.ashlar.http.Exchange;
 import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.XmlWriter;
 import io.netty.handler.codec.DateFormatter;

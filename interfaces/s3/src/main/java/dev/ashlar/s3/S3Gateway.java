@@ -1,6 +1,7 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
@@ -10,7 +11,6 @@ import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.KeyCache;
-import dev.ashlar.s3.http.HttpServer;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -59,7 +59,7 @@ public final class S3Gateway implements AutoCloseable {
     server =
         new HttpServer(
             settings.address,
-            settings.tls,
+            settings.tls == null ? null : settings.tls::newHandler,
             settings.limits,
             new RequestHandler(storage, authenticator, settings.domain, observer));
     JobRunner runner =

@@ -9,9 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.security.SignatureV4;
 import dev.ashlar.s3.S3Gateway;
-import dev.ashlar.s3.http.HttpServer;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.io.ByteArrayInputStream;

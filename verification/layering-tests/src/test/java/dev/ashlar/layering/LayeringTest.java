@@ -48,6 +48,9 @@ class LayeringTest {
           TORTURE,
           "io.netty..");
 
+  @ArchTest
+  static final ArchRule HTTP_USES_NO_OTHER_MODULE = never("dev.ashlar.http..", PROTOCOL, CLIENT);
+
   @ArchTest static final ArchRule LINUX_USES_NO_OTHER_MODULE = never(LINUX, PROTOCOL, ERASURE);
 
   @ArchTest
@@ -157,7 +160,7 @@ class LayeringTest {
   static final ArchRule ONLY_THE_MONITOR_AND_S3_USE_HTTP =
       ArchRuleDefinition.noClasses()
           .that()
-          .resideOutsideOfPackages("dev.ashlar.monitor..", "dev.ashlar.s3..")
+          .resideOutsideOfPackages("dev.ashlar.http..", "dev.ashlar.monitor..", "dev.ashlar.s3..")
           .should()
           .dependOnClassesThat()
           .resideInAPackage("io.netty.handler.codec.http..");

@@ -1,4 +1,4 @@
-/** A small HTTP/1.1 server with bounded connections and timeouts. */
+/** The requests and responses of the monitoring endpoint. */
 @NullMarked
 package dev.ashlar.monitor.http;
 

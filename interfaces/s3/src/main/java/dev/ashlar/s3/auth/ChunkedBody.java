@@ -1,6 +1,6 @@
 package dev.ashlar.s3.auth;
 
-import dev.ashlar.s3.http.Body;
+import dev.ashlar.http.Body;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;

@@ -3,7 +3,7 @@ package dev.ashlar.s3.wire;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.ashlar.s3.http.Body;
+import dev.ashlar.http.Body;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;

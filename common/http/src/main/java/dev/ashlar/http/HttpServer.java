@@ -1,6 +1,7 @@
-package dev.ashlar.s3.http;
+package dev.ashlar.http;
 
 import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -13,7 +14,7 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
-import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -29,15 +31,20 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 public final class HttpServer implements AutoCloseable {
   private static final int MAX_LINE_BYTES = 16 << 10;
-  private static final int MAX_HEADER_BYTES = 16 << 10;
+  private static final int MAX_HEADER_BYTES = 32 << 10;
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   /**
    * @param connections further ones are closed at once
-   * @param idle for the head of a request, and for any progress of a body
+   * @param firstRequest for the TLS handshake and the head of the first request
+   * @param idle for the head of a later request, and for any progress of a body
    */
-  public record Limits(int connections, Duration idle) {
+  public record Limits(int connections, Duration firstRequest, Duration idle) {
     public static final Limits DEFAULT = new Limits(512, Duration.ofSeconds(60));
+
+    public Limits(int connections, Duration idle) {
+      this(connections, idle, idle);
+    }
   }
 
   /** Answers a request. An exception closes the connection. */
@@ -48,14 +55,22 @@ public final class HttpServer implements AutoCloseable {
 
   private final EventLoopGroup loops;
   private final Limits limits;
-  private final @Nullable SslContext tls;
+  private final @Nullable Function<ByteBufAllocator, SslHandler> tls;
   private final Handler handler;
   private final Map<Connection, Thread> connections = new ConcurrentHashMap<>();
   private final Semaphore places;
   private final Channel listener;
 
+  /**
+   * Starts to listen.
+   *
+   * @param tls null for plain HTTP
+   */
   public HttpServer(
-      InetSocketAddress address, @Nullable SslContext tls, Limits limits, Handler handler)
+      InetSocketAddress address,
+      @Nullable Function<ByteBufAllocator, SslHandler> tls,
+      Limits limits,
+      Handler handler)
       throws IOException {
     this.limits = limits;
     this.tls = tls;
@@ -65,7 +80,7 @@ public final class HttpServer implements AutoCloseable {
     loops =
         new MultiThreadIoEventLoopGroup(
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8),
-            new DefaultThreadFactory("s3-http", true),
+            new DefaultThreadFactory("http", true),
             NioIoHandler.newFactory());
     ChannelFuture bound =
         new ServerBootstrap()
@@ -98,7 +113,7 @@ public final class HttpServer implements AutoCloseable {
       return;
     }
     if (tls != null) {
-      channel.pipeline().addLast(tls.newHandler(channel.alloc()));
+      channel.pipeline().addLast(tls.apply(channel.alloc()));
     }
     HttpDecoderConfig sizes =
         new HttpDecoderConfig()
@@ -111,10 +126,10 @@ public final class HttpServer implements AutoCloseable {
         .addLast(new HttpRequestDecoder(sizes), new HttpResponseEncoder(), connection);
     Thread thread =
         Thread.ofVirtual()
-            .name("s3-connection")
+            .name("http-connection")
             .unstarted(() -> {
               try {
-                connection.serve(handler);
+                connection.serve(handler, limits.firstRequest);
               } finally {
                 connections.remove(connection);
                 places.release();

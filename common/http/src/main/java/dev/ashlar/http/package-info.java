@@ -1,5 +1,5 @@
 /** An HTTP server that streams bodies to and from a blocking handler. */
 @NullMarked
-package dev.ashlar.s3.http;
+package dev.ashlar.http;
 
 import org.jspecify.annotations.NullMarked;

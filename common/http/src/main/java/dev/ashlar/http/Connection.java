@@ -1,4 +1,4 @@
-package dev.ashlar.s3.http;
+package dev.ashlar.http;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -45,9 +45,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
     this.idle = idle;
   }
 
-  void serve(HttpServer.Handler handler) {
+  void serve(HttpServer.Handler handler, Duration firstRequest) {
     try {
-      for (HttpObject message = take(idle, true);
+      for (HttpObject message = take(firstRequest, true);
           message instanceof HttpRequest request;
           message = take(idle, true)) {
         try (Exchange exchange = new Exchange(this, channel, request, idle)) {

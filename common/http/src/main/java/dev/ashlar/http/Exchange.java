@@ -1,4 +1,4 @@
-package dev.ashlar.s3.http;
+package dev.ashlar.http;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -18,12 +18,14 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -71,6 +73,12 @@ public final class Exchange implements Body, AutoCloseable {
   /** The head of the request, which may be malformed; see its decoder result. */
   public HttpRequest request() {
     return request;
+  }
+
+  /** Null on a plain connection. */
+  public @Nullable SSLSession tls() {
+    SslHandler handler = channel.pipeline().get(SslHandler.class);
+    return handler == null ? null : handler.engine().getSession();
   }
 
   /** Lets this many bytes of the body arrive before they are read. */
@@ -161,6 +169,7 @@ public final class Exchange implements Body, AutoCloseable {
     keepAlive =
         keepAlive
             && !connection.isStopping()
+            && !headers.contains(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE, true)
             && (received
                 || (!continueDue
                     && !HttpUtil.isTransferEncodingChunked(request)

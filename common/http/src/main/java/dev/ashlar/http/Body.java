@@ -1,4 +1,4 @@
-package dev.ashlar.s3.http;
+package dev.ashlar.http;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.http.HttpServer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -14,28 +15,28 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class HttpListenerTest {
+class RequestAdapterTest {
   private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
   private static final Duration LONG = Duration.ofMinutes(5);
   private static final Duration SHORT = Duration.ofMillis(200);
 
-  private static HttpListener listen(int connections, Duration firstRequest, Duration exchange)
+  private static HttpServer listen(int connections, Duration firstRequest, Duration exchange)
       throws IOException {
-    return new HttpListener(
+    return new HttpServer(
         new InetSocketAddress(LOOPBACK, 0),
-        new HttpListener.Limits(connections, firstRequest, exchange),
         null,
-        request -> Response.text(200, request.values("name").getFirst()));
+        new HttpServer.Limits(connections, firstRequest, exchange),
+        new RequestAdapter(request -> Response.text(200, request.values("name").getFirst())));
   }
 
-  private static Socket send(HttpListener listener, String text) throws IOException {
+  private static Socket send(HttpServer listener, String text) throws IOException {
     Socket socket = new Socket(LOOPBACK, listener.port());
     socket.setSoTimeout(30_000);
     socket.getOutputStream().write(text.getBytes(UTF_8));
     return socket;
   }
 
-  private static String readUntilClosed(HttpListener listener, String text) throws IOException {
+  private static String readUntilClosed(HttpServer listener, String text) throws IOException {
     try (Socket socket = send(listener, text)) {
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     }
@@ -43,7 +44,7 @@ class HttpListenerTest {
 
   @Test
   void decodesParametersAndSendsNoBodyForHead() throws IOException {
-    try (HttpListener listener = listen(8, LONG, LONG)) {
+    try (HttpServer listener = listen(8, LONG, LONG)) {
       assertTrue(
           readUntilClosed(listener, "GET /?name=a+%C3%BC;%26 HTTP/1.0\r\n\r\n")
               .endsWith("\r\n\r\na ü;&\n"));
@@ -53,7 +54,7 @@ class HttpListenerTest {
 
   @Test
   void answersMalformedRequestsAndHandlerFailures() throws IOException {
-    try (HttpListener listener = listen(8, LONG, LONG)) {
+    try (HttpServer listener = listen(8, LONG, LONG)) {
       assertTrue(readUntilClosed(listener, "hello\r\n\r\n").startsWith("HTTP/1.1 400"));
       assertTrue(
           readUntilClosed(listener, "GET /?name=%zz HTTP/1.1\r\n\r\n").startsWith("HTTP/1.1 400"));
@@ -63,10 +64,10 @@ class HttpListenerTest {
 
   @Test
   void closesStalledAndIdleConnections() throws IOException {
-    try (HttpListener listener = listen(8, SHORT, LONG)) {
+    try (HttpServer listener = listen(8, SHORT, LONG)) {
       assertEquals("", readUntilClosed(listener, ""));
     }
-    try (HttpListener listener = listen(8, LONG, SHORT);
+    try (HttpServer listener = listen(8, LONG, SHORT);
         Socket idle = send(listener, "GET /?name=a HTTP/1.1\r\n\r\n")) {
       idle.getInputStream().transferTo(OutputStream.nullOutputStream());
       assertEquals(-1, idle.getInputStream().read());
@@ -75,7 +76,7 @@ class HttpListenerTest {
 
   @Test
   void limitsOpenConnections() throws IOException {
-    try (HttpListener listener = listen(1, LONG, LONG)) {
+    try (HttpServer listener = listen(1, LONG, LONG)) {
       try (Socket first = send(listener, "")) {
         assertEquals("", readUntilClosed(listener, ""));
         first.shutdownOutput();
