@@ -100,8 +100,12 @@ final class BenchCluster implements AutoCloseable {
     return ResourceUsage.of(pids(), dir);
   }
 
+  /** All servers, and the maintenance processes of the masters. */
   List<Long> pids() throws IOException {
-    return Processes.running(dir).values().stream().map(ProcessHandle::pid).toList();
+    return Processes.running(dir).values().stream()
+        .flatMap(server -> Stream.concat(Stream.of(server), server.children()))
+        .map(ProcessHandle::pid)
+        .toList();
   }
 
   /** SIGKILL; completes when the process is gone, and its ports are free. */

@@ -53,6 +53,7 @@ public final class Main {
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
+             ashlar bench reencode [OPTIONS]       measure re-encoding after an outage, and mkdir beside it
              ashlar bench s3 [OPTIONS]             measure the S3 gateway, and with --peer another server beside it
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
@@ -73,8 +74,8 @@ public final class Main {
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots and metrics 3
-        --policy P       default rs-6-3; for volume, mount and s3 rs-4-2; for scale, snapshots and metrics rs-2-1
+        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots, reencode and metrics 3
+        --policy P       default rs-6-3; for volume, mount and s3 rs-4-2; for scale, snapshots, reencode and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
         --peer URL       s3: http://HOST:PORT of a server for the key in AWS_ACCESS_KEY_ID and
@@ -148,7 +149,8 @@ public final class Main {
       boolean scale = cases.equals(List.of(SCALE));
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
       boolean snapshots = cases.equals(List.of(SnapshotCase.NAME));
-      boolean threeServers = scale || metrics || snapshots;
+      boolean threeServers =
+          scale || metrics || snapshots || cases.equals(List.of(ReencodeCase.NAME));
       boolean s3 = cases.equals(List.of(S3Case.NAME));
       peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
       boolean standalone = threeServers || s3 || cases.equals(List.of(TlsCase.NAME));
@@ -159,7 +161,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, s3, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
@@ -258,6 +260,10 @@ public final class Main {
     }
     if (cases.contains(TlsCase.NAME)) {
       TlsCase.run(settings, out);
+      return 0;
+    }
+    if (cases.contains(ReencodeCase.NAME)) {
+      ReencodeCase.run(settings, out);
       return 0;
     }
     if (cases.contains(SnapshotCase.NAME)) {

@@ -9,6 +9,7 @@ import dev.ashlar.s3.S3Gateway;
 import java.io.IOException;
 import java.net.URI;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -106,7 +107,11 @@ final class S3Case {
     }
     rates.forEach((job, byServer) -> {
       Result result = Result.of(job);
-      byServer.forEach((server, all) -> result.with(server, Parallel.median(all)));
+      byServer.forEach((server, all) ->
+          result
+              .with(server, Parallel.median(all))
+              .with(server + "-min", Collections.min(all))
+              .with(server + "-max", Collections.max(all)));
       out.accept(
           servers.size() == 1
               ? result

@@ -68,6 +68,16 @@ final class BenchTest {
 
   @Test
   @Tag("slow")
+  void reencodingEnds(@TempDir Path dir) throws Exception {
+    System.setProperty("ashlar.program", program(dir).toString());
+    assertEquals(
+        0,
+        dev.ashlar.bench.Main.measure(
+            "reencode", "--size=16", "--repeat=1", "--masters=1", "--port=" + Ports.free()));
+  }
+
+  @Test
+  @Tag("slow")
   void volumeCaseHasTheReleasedFields(@TempDir Path dir) throws Exception {
     assumeTrue(Fio.isInstalled(), "needs fio");
     String text = measure(dir, "volume", "--seconds", "1", "--writes", "1000");
