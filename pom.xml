@@ -168,6 +168,7 @@
       <plugin><groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>3.10.3</version>
         <configuration><protocVersion>${protobuf.version}</protocVersion></configuration>
         <executions><execution><goals><goal>generate</goal></goals></execution></executions></plugin>
+      <plugin><groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.2</version></plugin>
       <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
       <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
       <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
@@ -198,7 +199,7 @@
     <id>format</id><activation><jdk>[25,26)</jdk></activation>
     <build><plugins><plugin>
       <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
-      <configuration><java><googleJavaFormat><version>2.0.0</version></googleJavaFormat></java></configuration>
+      <configuration><java><includes><include>src/*/java/**/*.java</include></includes><googleJavaFormat><version>2.0.0</version></googleJavaFormat></java></configuration>
       <executions><execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution></executions>
     </plugin></plugins></build>
   </profile><profile>

@@ -12,4 +12,14 @@
     <dependency><groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
+  <build><plugins><plugin>
+    <!-- These tests of S3 and the mount need the launcher, which depends on their modules. So they run here. -->
+    <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId>
+    <executions><execution><phase>generate-test-sources</phase>
+      <goals><goal>add-test-source</goal><goal>add-test-resource</goal></goals><configuration>
+        <sources><source>../../interfaces/s3/src/it/java</source><source>../../interfaces/mount/src/it/java</source></sources>
+        <resources><resource><directory>../../interfaces/mount/src/it/resources</directory></resource></resources>
+      </configuration>
+    </execution></executions>
+  </plugin></plugins></build>
 </project>

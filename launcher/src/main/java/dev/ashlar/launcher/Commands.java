@@ -3,21 +3,22 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.ClientCommands;
-import dev.ashlar.launcher.admin.ConsoleCommand;
 import dev.ashlar.launcher.admin.MetadataCommand;
 import dev.ashlar.launcher.admin.SecurityCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
-import dev.ashlar.launcher.gateway.MountCommand;
-import dev.ashlar.launcher.gateway.NbdCommand;
-import dev.ashlar.launcher.gateway.ReplicateCommand;
-import dev.ashlar.launcher.gateway.S3Command;
-import dev.ashlar.launcher.gateway.UmountCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.UpCommand;
 import dev.ashlar.launcher.server.ChunkServerCommand;
+import dev.ashlar.launcher.server.HttpOption;
 import dev.ashlar.launcher.server.MasterCommand;
+import dev.ashlar.maintenance.ReplicateCommand;
+import dev.ashlar.monitor.console.ConsoleCommand;
+import dev.ashlar.mount.cli.MountCommand;
+import dev.ashlar.mount.cli.UmountCommand;
+import dev.ashlar.s3.cli.S3Command;
 import dev.ashlar.volume.cli.VolumeCommand;
 import dev.ashlar.volume.cli.VolumeLossLocator;
+import dev.ashlar.volume.internal.command.NbdCommand;
 import dev.ashlar.volume.internal.mapping.MapAction;
 import dev.ashlar.volume.internal.mapping.MappedDevices;
 import java.util.HashMap;
@@ -38,13 +39,13 @@ final class Commands {
             new DemoCommand(),
             new UpCommand(),
             new DownCommand(),
-            new ReplicateCommand(),
+            new ReplicateCommand(HttpOption.INSTANCE),
             new ConsoleCommand(),
-            new MountCommand(),
+            new MountCommand(HttpOption.INSTANCE),
             new UmountCommand(),
             new VolumeCommand(List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
-            new NbdCommand(),
-            new S3Command(),
+            new NbdCommand(HttpOption.INSTANCE),
+            new S3Command(HttpOption.INSTANCE),
             new MasterCommand(),
             new ChunkServerCommand(),
             new MetadataCommand(),

@@ -3,6 +3,9 @@ package dev.ashlar.cli.internal;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.Policy;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import org.apache.commons.cli.Option;
 
 /** Helpers that declare options and validate common operands. */
@@ -44,6 +47,23 @@ public final class CommandOptions {
       return Policy.parse(text).toString();
     } catch (IllegalArgumentException e) {
       throw new UsageException(label + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** Reads {@code --listen}. */
+  public static InetSocketAddress listenAddress(Invocation in, String defaultAddress)
+      throws UsageException {
+    String text = in.text("listen", defaultAddress);
+    int colon = text.lastIndexOf(':');
+    if (colon < 1) {
+      throw new UsageException(
+          "--listen takes HOST:PORT, such as " + defaultAddress + ", not '" + text + "'");
+    }
+    int port = Invocation.integer("The port of --listen", text.substring(colon + 1), 1, 65535);
+    try {
+      return new InetSocketAddress(InetAddress.getByName(text.substring(0, colon)), port);
+    } catch (UnknownHostException e) {
+      throw new UsageException("--listen: the host of '" + text + "' is unknown", e);
     }
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.monitor;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
+import dev.ashlar.cli.internal.GatewayMonitor;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.master.server.MasterConfig;
@@ -11,12 +12,14 @@ import dev.ashlar.monitor.http.RequestAdapter;
 import dev.ashlar.monitor.metrics.ClusterMetrics;
 import dev.ashlar.monitor.metrics.LocalMetrics;
 import dev.ashlar.monitor.metrics.Metrics;
+import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.security.Credentials;
 import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongSupplier;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * The HTTP endpoint of a process. It starts before the servers, so that liveness probes succeed
  * during a long recovery; each server is added once it runs. Thread-safe.
  */
-public final class Monitor implements AutoCloseable {
+public final class Monitor implements GatewayMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
   private static final HttpServer.Limits LIMITS =
       new HttpServer.Limits(128, Duration.ofSeconds(10), Duration.ofSeconds(75));
@@ -100,15 +103,37 @@ public final class Monitor implements AutoCloseable {
     routes.require(() -> Probes.chunkServer(server));
   }
 
-  /** Adds the client of a gateway or a mount. */
+  @Override
   public void addGateway(AshlarFileSystem fs, List<String> masterAddresses) {
     ClusterReader reader = reader(masterAddresses); // the gateway's own client waits too long
     metrics.add(out -> LocalMetrics.client(out, fs.stats()));
     routes.require(() -> Probes.gateway(reader));
   }
 
-  public Metrics metrics() {
-    return metrics;
+  @Override
+  public void addReplication(
+      String source, LongSupplier copiedMs, LongSupplier sentBytes, LongSupplier failures) {
+    metrics.add(out ->
+        LocalMetrics.replication(
+            out.with("source", source),
+            copiedMs.getAsLong(),
+            sentBytes.getAsLong(),
+            failures.getAsLong()));
+  }
+
+  @Override
+  public OperationObserver volume(String name) {
+    return metrics.volume(name);
+  }
+
+  @Override
+  public OperationObserver mount(String mountPoint) {
+    return metrics.mount(mountPoint);
+  }
+
+  @Override
+  public OperationObserver s3(String root) {
+    return metrics.s3(root);
   }
 
   private ClusterReader reader(List<String> addresses) {

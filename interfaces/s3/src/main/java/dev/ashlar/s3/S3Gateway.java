@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.auth.Authenticator;
@@ -21,8 +22,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Serves the directories below a root as S3 buckets. It keeps no state of its own. */
 @NullMarked
@@ -30,10 +29,10 @@ public final class S3Gateway implements AutoCloseable {
   public static final String DEFAULT_ROOT = "/buckets";
   public static final Duration DEFAULT_UPLOAD_EXPIRY = Duration.ofDays(7);
 
-  private static final Logger LOG = LoggerFactory.getLogger(S3Gateway.class);
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);
 
   private final HttpServer server;
+  private final JobReporter reporter;
   private final ScheduledExecutorService sweeper;
 
   /**
@@ -70,20 +69,11 @@ public final class S3Gateway implements AutoCloseable {
             Thread.ofVirtual().name("s3-upload-expiry").factory());
     var _ =
         sweeper.scheduleWithFixedDelay(
-            () -> run(expiry, runner, fs),
+            () -> runner.run(expiry),
             0,
             Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
             TimeUnit.MILLISECONDS);
-  }
-
-  private static void run(Job job, JobRunner runner, AshlarFileSystem fs) {
-    var _ = runner.run(job);
-    try {
-      var _ = fs.admin().monitor(runner.report(), MasterReply.Done.class);
-    } catch (AshlarException | RuntimeException e) {
-      LOG.debug(
-          "Cannot report to health, will retry: {}", e.toString()); // the log has the failures
-    }
+    reporter = new JobReporter(() -> fs.admin().monitor(runner.report(), MasterReply.Done.class));
   }
 
   /** Fails unless the cluster and the client's credentials can serve a gateway. */
@@ -116,6 +106,7 @@ public final class S3Gateway implements AutoCloseable {
   @Override
   public void close() {
     sweeper.shutdownNow();
+    reporter.close();
     server.close();
   }
 }

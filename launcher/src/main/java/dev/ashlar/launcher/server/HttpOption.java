@@ -4,6 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.GatewayMonitor;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.launcher.config.Addresses;
 import dev.ashlar.launcher.config.Setting;
@@ -21,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code --http} and {@code --http-names}, and the endpoint that they ask for. */
 @NullMarked
-public final class HttpOption {
+public final class HttpOption implements GatewayMonitor.Factory {
+  public static final HttpOption INSTANCE = new HttpOption();
   public static final String NAME = "http";
   public static final String OFF = "off";
   public static final String LOOPBACK = "127.0.0.1";
@@ -37,7 +39,8 @@ public final class HttpOption {
 
   private HttpOption() {}
 
-  public static Options options() {
+  @Override
+  public Options options() {
     return new Options()
         .addOption(
             CommandOptions.value(
@@ -59,8 +62,18 @@ public final class HttpOption {
     return parse(address, defaultPort, names, host(ownAddress));
   }
 
-  /** For a gateway or a mount. Null if HTTP is off. */
-  public static @Nullable HttpSettings read(Invocation in) throws UsageException {
+  @Override
+  public void check(Invocation in) throws UsageException {
+    var _ = read(in);
+  }
+
+  @Override
+  public @Nullable Monitor open(Invocation in, @Nullable Credentials credentials, int gateways)
+      throws UsageException, FailedException {
+    return open(read(in), credentials, gateways);
+  }
+
+  private static @Nullable HttpSettings read(Invocation in) throws UsageException {
     List<Setting> names =
         Stream.of(in.text(NAMES, "").split(",", -1))
             .filter(name -> !name.isBlank())

@@ -65,7 +65,7 @@ public final class ServerArguments {
             CommandOptions.flag(
                 CHECK_CONFIG, "print the effective settings and exit without starting"))
         .addOption(CredentialsOption.option())
-        .addOptions(HttpOption.options())
+        .addOptions(HttpOption.INSTANCE.options())
         .addOption(CommandOptions.value(PID_FILE, "FILE", "write the process id to this file"))
         .addOption(
             CommandOptions.value(

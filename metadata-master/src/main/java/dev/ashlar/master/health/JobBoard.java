@@ -23,7 +23,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public final class JobBoard {
-  private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(30);
+  private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
   private static final int MAX_SENDERS = 64;
   private static final int MAX_JOBS_PER_SENDER = 16;

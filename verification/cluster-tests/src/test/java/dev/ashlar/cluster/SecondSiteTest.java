@@ -87,6 +87,10 @@ class SecondSiteTest {
           new String(metrics.readAllBytes(), StandardCharsets.UTF_8)
               .contains("ashlar_replication_lag_seconds{"));
     }
+    Await.until(
+        "the source lists the job",
+        VolumeRig.LIMIT,
+        () -> first.run("jobs").out().contains(" to " + second.address()));
     job.signal("TERM");
     job.awaitExit();
     rig.sh("touch stop");

@@ -71,6 +71,16 @@ public final class JobRunner {
 
   /** Runs one round, and returns false if it threw. Not even a bug ends the caller's thread. */
   public boolean run(Job job) {
+    try {
+      runOrThrow(job);
+      return true;
+    } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
+      return false; // logged, and part of the status
+    }
+  }
+
+  /** Runs one round. */
+  public void runOrThrow(Job job) throws IOException {
     synchronized (this) {
       current = job;
       running = true;
@@ -78,12 +88,11 @@ public final class JobRunner {
     try {
       job.run();
       record(job.failures());
-      return true;
     } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
       Map<String, Throwable> failures = new HashMap<>(job.failures());
       failures.put("", e);
       record(failures);
-      return false;
+      throw e;
     }
   }
 

@@ -68,4 +68,13 @@ public final class LocalMetrics {
         "Blocks left out of a write because their server failed.",
         stats.givenUpBlocks());
   }
+
+  public static void replication(Samples out, long copiedMs, long sentBytes, long failures) {
+    out.gauge(
+        "replication_lag_seconds",
+        "The age of the newest snapshot that the copy has.",
+        Math.max(0, System.currentTimeMillis() - copiedMs) / 1e3);
+    out.counter("replication_sent_bytes", "Data sent to the copy.", sentBytes);
+    out.counter("replication_failures", "Rounds that failed.", failures);
+  }
 }

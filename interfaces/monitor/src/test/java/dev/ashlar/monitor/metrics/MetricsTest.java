@@ -92,11 +92,8 @@ class MetricsTest {
 
   @Test
   void replicationLagCountsFromTheCopiedSnapshot() {
-    ReplicationMetrics replication = new ReplicationMetrics("/a");
-    metrics.add(replication);
-    replication.copied(System.currentTimeMillis() - 3_600_000);
-    replication.sent(5);
-    replication.failed();
+    long copiedMs = System.currentTimeMillis() - 3_600_000;
+    metrics.add(out -> LocalMetrics.replication(out.with("source", "/a"), copiedMs, 5, 1));
     assertTrue(
         Double.parseDouble(
                 scrape("ashlar_replication_lag_seconds{source=\"/a\"}")

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.maintenance;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
@@ -10,19 +10,23 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.ScheduleOptions;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.GatewayMonitor;
 import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Paths;
-import dev.ashlar.launcher.server.HttpOption;
-import dev.ashlar.monitor.Monitor;
-import dev.ashlar.monitor.metrics.ReplicationMetrics;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobReporter;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Change;
@@ -40,6 +44,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.NullMarked;
@@ -50,7 +55,9 @@ public final class ReplicateCommand extends DescribedCommand {
   private static final Duration RETRY = Duration.ofSeconds(5);
   private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
 
-  public ReplicateCommand() {
+  private final GatewayMonitor.Factory http;
+
+  public ReplicateCommand(GatewayMonitor.Factory http) {
     super(
         "replicate DIR|--volume NAME --to HOST:PORT,... [--to-credentials DIR] [--every TIME]",
         "copy the changes of a directory or a volume to another cluster",
@@ -64,12 +71,13 @@ public final class ReplicateCommand extends DescribedCommand {
         "bin/ashlar replicate /projects --to site2:7420 --every 5m",
         "bin/ashlar replicate /projects --to site2:7420 --every 5m --retain 24h,30d,12m --lock 7d",
         "bin/ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
+    this.http = http;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOptions(HttpOption.options())
+        .addOptions(http.options())
         .addOption(
             CommandOptions.value("volume", "NAME", "replicate this volume instead of a directory"))
         .addOption(
@@ -136,16 +144,17 @@ public final class ReplicateCommand extends DescribedCommand {
         in.text("to-credentials", "").isEmpty()
             ? null
             : Credentials.load(Path.of(in.text("to-credentials", "")).toAbsolutePath());
-    ReplicationMetrics metrics = new ReplicationMetrics(source);
-    try (Monitor monitor = HttpOption.open(HttpOption.read(in), CredentialsOption.load(in), 0);
+    Counters counters = new Counters();
+    try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);
         Connection here = Connection.open(in);
         AshlarFileSystem there = AshlarFileSystem.connect(remote, credentials)) {
       here.beforeStop(there::close);
       if (monitor != null) {
-        monitor.metrics().add(metrics);
+        monitor.addReplication(
+            source, counters.copiedMs::get, counters.sentBytes::get, counters.failures::get);
       }
-      Job job =
-          new Job(in, here.fs(), source, there, target, options, metrics, new AtomicBoolean());
+      Rounds job =
+          new Rounds(in, here.fs(), source, there, target, options, counters, new AtomicBoolean());
       if (in.has("end")) {
         ReplicationJob ended = job.open(_ -> {}, _ -> {});
         ReplicationJob.end(ended.from(), ended.to(), options.keep(), line -> say(in, line));
@@ -241,31 +250,57 @@ public final class ReplicateCommand extends DescribedCommand {
     }
   }
 
+  private static final class Counters {
+    /** Until the state of the copy is known, the lag counts from the start. */
+    final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
+
+    final AtomicLong sentBytes = new AtomicLong();
+    final AtomicLong failures = new AtomicLong();
+  }
+
   /**
    * @param undone set once the copy has reported a safety snapshot, so that --force is used up
    */
-  private record Job(
+  private record Rounds(
       Invocation in,
       AshlarFileSystem here,
       String source,
       AshlarFileSystem there,
       String target,
       JobSettings.Options options,
-      ReplicationMetrics metrics,
+      Counters counters,
       AtomicBoolean undone) {
     void repeat(Duration every) throws IOException, InterruptedException {
+      JobRunner runner =
+          new JobRunner("replication", source + " to " + in.text("to", ""), RealWorld.INSTANCE);
+      // Without its failures: an outage of the other site is no warning about this cluster.
+      try (var _ =
+          new JobReporter(() ->
+              here.admin()
+                  .monitor(
+                      new ReportJob(runner.report().status(), List.of()),
+                      MasterReply.Done.class))) {
+        repeat(every, runner);
+      }
+    }
+
+    private void repeat(Duration every, JobRunner runner) throws IOException, InterruptedException {
       boolean succeeded = false;
       while (true) {
         long startNs = System.nanoTime();
         try {
-          round(in.has("force") && !succeeded && !undone.get(), false);
+          boolean force = in.has("force") && !succeeded && !undone.get();
+          runner.runOrThrow(
+              Job.measured(
+                  () -> round(force, false),
+                  () -> List.of(new JobStatus.Count("bytes_done", counters.sentBytes.get()))));
           succeeded = true;
           Thread.sleep(every.minusNanos(System.nanoTime() - startNs));
         } catch (AshlarException e) {
           if (!succeeded && isMistake(e.code())) {
             throw e;
           }
-          metrics.failed();
+          counters.failures.incrementAndGet();
           in.terminal()
               .err()
               .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(e)));
@@ -319,13 +354,14 @@ public final class ReplicateCommand extends DescribedCommand {
                 progress::say,
                 change -> {
                   progress.bytes(change.dataBytes());
-                  metrics.sent(change.dataBytes());
+                  counters.sentBytes.addAndGet(change.dataBytes());
                 });
-        job.newestCommon().ifPresent(common -> metrics.copied(common.createdNs() / 1_000_000));
+        job.newestCommon()
+            .ifPresent(common -> counters.copiedMs.set(common.createdNs() / 1_000_000));
         point = job.round(options, force, current);
         bytes = progress.doneBytes();
       }
-      metrics.copied(point.createdNs() / 1_000_000);
+      counters.copiedMs.set(point.createdNs() / 1_000_000);
       in.terminal()
           .out()
           .println(

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.mount.cli;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;

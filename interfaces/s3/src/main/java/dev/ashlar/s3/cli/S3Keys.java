@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.s3.cli;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;

@@ -1,10 +1,11 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.mount.cli;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.GatewayMonitor;
 import dev.ashlar.cli.internal.process.BackgroundProcess;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
@@ -13,9 +14,6 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.server.HttpOption;
-import dev.ashlar.monitor.HttpSettings;
-import dev.ashlar.monitor.Monitor;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.security.Credentials;
@@ -39,7 +37,9 @@ public final class MountCommand extends DescribedCommand {
   private static final String READY = "Mounted ";
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 32, 1024);
 
-  public MountCommand() {
+  private final GatewayMonitor.Factory http;
+
+  public MountCommand(GatewayMonitor.Factory http) {
     super(
         "mount MOUNTPOINT [--path REMOTE] [--read-only] [--allow-other] [--writeback] [--foreground]",
         "mount the cluster as a local file system",
@@ -50,12 +50,13 @@ public final class MountCommand extends DescribedCommand {
         """,
         "bin/ashlar mount /mnt/ashlar",
         "bin/ashlar mount photos --path /photos --read-only");
+    this.http = http;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOptions(HttpOption.options())
+        .addOptions(http.options())
         .addOption(CommandOptions.value("path", "REMOTE", "the directory to mount; default /"))
         .addOption(null, "read-only", false, "refuse changes")
         .addOption(null, "allow-other", false, "admit other users, subject to file permissions")
@@ -93,7 +94,7 @@ public final class MountCommand extends DescribedCommand {
             AshlarMount.SUBTYPE,
             in.has("allow-other"),
             flags(in));
-    HttpSettings http = HttpOption.read(in);
+    http.check(in);
     Credentials own = in.has("writeback") ? CredentialsOption.load(in) : null;
     if (own != null && Objects.requireNonNullElse(own.identity().uid(), 0) != 0) {
       throw new UsageException(
@@ -110,12 +111,12 @@ public final class MountCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
-        Monitor monitor = HttpOption.open(http, fs.credentials(), 1);
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         AshlarMount mount =
             AshlarMount.start(
                 fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"))) {
       if (monitor != null) {
-        mount.observe(monitor.metrics().mount(target.normalize().toString()));
+        mount.observe(monitor.mount(target.normalize().toString()));
         monitor.addGateway(fs, config.masters());
       }
       ShutdownHook.onStop(() -> stop(mount, fs));

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.volume.internal.command;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
@@ -8,15 +8,14 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.server.HttpOption;
-import dev.ashlar.monitor.HttpSettings;
-import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.security.Credentials;
@@ -26,11 +25,8 @@ import dev.ashlar.volume.nbd.Exports;
 import dev.ashlar.volume.nbd.NbdServer;
 import dev.ashlar.volume.nbd.VolumeExports;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +41,9 @@ public final class NbdCommand extends DescribedCommand {
   private static final long MIN_MEMORY_BYTES = 8L << 20;
   private static final long MIN_CLIENT_MEMORY_BYTES = 32L << 20;
 
-  public NbdCommand() {
+  private final GatewayMonitor.Factory http;
+
+  public NbdCommand(GatewayMonitor.Factory http) {
     super(
         "nbd [--listen HOST:PORT | --socket PATH] [--read-only]",
         "serve the volumes as Network Block Devices",
@@ -57,12 +55,13 @@ public final class NbdCommand extends DescribedCommand {
         """,
         "bin/ashlar nbd",
         "bin/ashlar nbd --socket /run/ashlar/nbd.sock --read-only");
+    this.http = http;
   }
 
   @Override
   public Options options() {
     return Connection.options()
-        .addOptions(HttpOption.options())
+        .addOptions(http.options())
         .addOption(
             CommandOptions.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
         .addOption(CommandOptions.value("socket", "PATH", "listen on a Unix socket instead"))
@@ -101,12 +100,12 @@ public final class NbdCommand extends DescribedCommand {
     String endpoint = in.text("socket", in.text("listen", DEFAULT_ADDRESS));
     long memory = memory(in);
     CacheMode cache = cache(in);
-    HttpSettings http = HttpOption.read(in);
+    http.check(in);
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(clientConfig(in, memory), CredentialsOption.load(in));
-        Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();
@@ -120,7 +119,7 @@ public final class NbdCommand extends DescribedCommand {
       Credentials tls = in.has("no-tls") ? null : fs.credentials();
       NbdServer server = listen(address, endpoint, exports, tls);
       if (monitor != null) {
-        server.observe(monitor.metrics()::volume);
+        server.observe(monitor::volume);
         monitor.addGateway(fs, Connection.config(in).masters());
       }
       String scheme = tls == null ? "nbd" : "nbds";
@@ -175,23 +174,7 @@ public final class NbdCommand extends DescribedCommand {
     if (in.has("no-tls")) {
       throw new UsageException("--no-tls needs --socket: a TCP port would be open to all users");
     }
-    return listenAddress(in, DEFAULT_ADDRESS);
-  }
-
-  static InetSocketAddress listenAddress(Invocation in, String defaultAddress)
-      throws UsageException {
-    String text = in.text("listen", defaultAddress);
-    int colon = text.lastIndexOf(':');
-    if (colon < 1) {
-      throw new UsageException(
-          "--listen takes HOST:PORT, such as " + defaultAddress + ", not '" + text + "'");
-    }
-    int port = Invocation.integer("The port of --listen", text.substring(colon + 1), 1, 65535);
-    try {
-      return new InetSocketAddress(InetAddress.getByName(text.substring(0, colon)), port);
-    } catch (UnknownHostException e) {
-      throw new UsageException("--listen: the host of '" + text + "' is unknown", e);
-    }
+    return CommandOptions.listenAddress(in, DEFAULT_ADDRESS);
   }
 
   /** Each of the client's three pools gets at most half of {@code --memory}. */

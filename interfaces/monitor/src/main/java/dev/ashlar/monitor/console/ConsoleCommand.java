@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.admin;
+package dev.ashlar.monitor.console;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
@@ -9,7 +9,6 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.monitor.cluster.MasterPoll;
-import dev.ashlar.monitor.console.Logins;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;

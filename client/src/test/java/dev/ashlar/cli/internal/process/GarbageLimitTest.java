@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.cli.internal.process;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.s3.cli;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -7,15 +7,14 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
+import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
-import dev.ashlar.launcher.server.HttpOption;
-import dev.ashlar.monitor.HttpSettings;
-import dev.ashlar.monitor.Monitor;
 import dev.ashlar.s3.S3Gateway;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -44,7 +43,9 @@ public final class S3Command extends CompoundCommand {
   /** For uploads, and as much again for downloads. */
   private static final long BUFFER_BYTES = 64L << 20;
 
-  public S3Command() {
+  private final GatewayMonitor.Factory http;
+
+  public S3Command(GatewayMonitor.Factory http) {
     super(
         "s3",
         "serve directories as S3 buckets, and manage the keys",
@@ -57,12 +58,13 @@ public final class S3Command extends CompoundCommand {
         "bin/ashlar s3 key create backup --bucket photos",
         "bin/ashlar s3 key list",
         "bin/ashlar s3 key rm backup");
+    this.http = http;
   }
 
   @Override
   public List<Action> subcommands() {
     Options gateway =
-        HttpOption.options()
+        http.options()
             .addOption(
                 CommandOptions.value(
                     "listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
@@ -88,8 +90,7 @@ public final class S3Command extends CompoundCommand {
                         + "d"));
     Option json = CommandOptions.flag("json", "print JSON");
     return List.of(
-        Action.of(
-            "", "run a gateway", S3Command::serve, gateway.getOptions().toArray(Option[]::new)),
+        Action.of("", "run a gateway", this::serve, gateway.getOptions().toArray(Option[]::new)),
         Action.of(
             "key create NAME",
             "create a key, and print its secret, which cannot be shown again",
@@ -104,16 +105,15 @@ public final class S3Command extends CompoundCommand {
             S3Keys::remove));
   }
 
-  private static void serve(Invocation in)
-      throws UsageException, IOException, InterruptedException {
+  private void serve(Invocation in) throws UsageException, IOException, InterruptedException {
     S3Gateway.Settings settings = settings(in);
     String endpoint = in.text("listen", DEFAULT_ADDRESS);
-    HttpSettings http = HttpOption.read(in);
+    http.check(in);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 Connection.config(in).withMemoryBytes(BUFFER_BYTES), CredentialsOption.load(in));
-        Monitor monitor = HttpOption.open(http, fs.credentials(), 1)) {
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
       S3Gateway.requireSupport(fs, settings.root());
       S3Gateway gateway;
       try {
@@ -122,7 +122,7 @@ public final class S3Command extends CompoundCommand {
                 fs,
                 settings,
                 InstantSource.system(),
-                monitor == null ? (_, _, _, _) -> {} : monitor.metrics().s3(settings.root()));
+                monitor == null ? (_, _, _, _) -> {} : monitor.s3(settings.root()));
       } catch (IOException e) {
         throw new FailedException(
             "Cannot listen on "
@@ -169,7 +169,7 @@ public final class S3Command extends CompoundCommand {
       throw new UsageException("--upload-expiry must be at least 1s");
     }
     return new S3Gateway.Settings(
-        NbdCommand.listenAddress(in, DEFAULT_ADDRESS),
+        CommandOptions.listenAddress(in, DEFAULT_ADDRESS),
         root,
         domain,
         tls(in),

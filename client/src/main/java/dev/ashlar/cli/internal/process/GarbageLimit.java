@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.gateway;
+package dev.ashlar.cli.internal.process;
 
 import java.lang.management.BufferPoolMXBean;
 import java.lang.management.ManagementFactory;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.NullMarked;
  * smaller maximum would do the same, but would turn a peak into a crash.
  */
 @NullMarked
-final class GarbageLimit {
+public final class GarbageLimit {
   private static final Duration POLL = Duration.ofMillis(100);
 
   /** More than the young generation, which fills and empties by itself. */
@@ -33,7 +33,7 @@ final class GarbageLimit {
   }
 
   /** Watches the heap and the direct buffers until the process ends. */
-  static void start(long memoryBytes) {
+  public static void start(long memoryBytes) {
     Thread.ofPlatform().daemon().name("garbage-limit").start(() -> watch(memoryBytes));
   }
 

@@ -1,0 +1,56 @@
+package dev.ashlar.protocol.internal;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Sends the status of a client's job to the leader every few seconds, until it is closed. */
+@NullMarked
+public final class JobReporter implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(JobReporter.class);
+  private static final Duration PERIOD = Duration.ofSeconds(2);
+
+  /** After a refusal: limited credentials and masters of older releases take no reports. */
+  private static final Duration REFUSED_PERIOD = Duration.ofMinutes(10);
+
+  private final Thread thread;
+
+  public JobReporter(Callable<?> send) {
+    thread = Thread.ofVirtual().name("job-reporter").start(() -> run(send));
+  }
+
+  private static void run(Callable<?> send) {
+    try {
+      while (true) {
+        Thread.sleep(attempt(send));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private static Duration attempt(Callable<?> send) throws InterruptedException {
+    try {
+      var _ = send.call();
+      return PERIOD;
+    } catch (InterruptedException e) {
+      throw e;
+    } catch (Exception e) {
+      LOG.debug("Cannot report the status of a job, will retry: {}", e.toString());
+      return e instanceof AshlarException refusal
+              && (refusal.code() == ErrorCode.PERMISSION
+                  || refusal.code() == ErrorCode.UNSUPPORTED_VERSION)
+          ? REFUSED_PERIOD
+          : PERIOD;
+    }
+  }
+
+  @Override
+  public void close() {
+    thread.interrupt();
+  }
+}
