@@ -1,16 +1,12 @@
 package dev.ashlar.cluster;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ChangeWatcher;
 import dev.ashlar.client.FileBatch;
@@ -47,16 +43,12 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
-import dev.ashlar.volume.cli.VolumeCommand;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.PrintStream;
 import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
 import java.net.URI;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -602,25 +594,15 @@ class AccessControlTest {
   }
 
   private static Shell.Result attempt(Credentials credentials, String line) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Terminal terminal =
-        new Terminal(
-            InputStream.nullInputStream(),
-            new PrintStream(out, true, UTF_8),
-            Channels.newChannel(out),
-            new PrintStream(err, true, UTF_8),
-            false,
-            false,
+    return CommandRun.of(
             Map.of(
                 "ASHLAR_CLUSTER",
                 cluster.address(),
                 "ASHLAR_CREDENTIALS",
-                credentials.directory().toString()));
-    List<Program.Section> sections = new ArrayList<>(ClientCommands.sections());
-    sections.add(new Program.Section("", List.of(new VolumeCommand())));
-    int exit = new Program(sections, terminal, "test").run(line.split(" ", -1));
-    return new Shell.Result(exit, out.toString(UTF_8), err.toString(UTF_8));
+                credentials.directory().toString()),
+            new byte[0],
+            line.split(" ", -1))
+        .asText();
   }
 
   @Test

@@ -3,15 +3,10 @@ package dev.ashlar.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.ExitCode;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cluster.TreeOperation.Kind;
-import dev.ashlar.launcher.Main;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintStream;
-import java.nio.channels.Channels;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -115,21 +110,15 @@ record CommandDriver(String masters, String credentials, Path scratch) implement
   }
 
   private byte[] run(String... arguments) throws IOException {
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Terminal terminal =
-        new Terminal(
-            InputStream.nullInputStream(),
-            new PrintStream(out, true, UTF_8),
-            Channels.newChannel(out),
-            new PrintStream(err, true, UTF_8),
-            false,
-            false,
-            Map.of("ASHLAR_CLUSTER", masters, "ASHLAR_CREDENTIALS", credentials));
-    return switch (Main.program(terminal).run(arguments)) {
-      case ExitCode.GOOD -> out.toByteArray();
-      case ExitCode.FAILED -> throw new IOException(err.toString(UTF_8));
-      default -> throw new AssertionError(err.toString(UTF_8));
+    CommandRun run =
+        CommandRun.of(
+            Map.of("ASHLAR_CLUSTER", masters, "ASHLAR_CREDENTIALS", credentials),
+            new byte[0],
+            arguments);
+    return switch (run.exit()) {
+      case ExitCode.GOOD -> run.out();
+      case ExitCode.FAILED -> throw new IOException(run.err());
+      default -> throw new AssertionError(run.err());
     };
   }
 

@@ -249,7 +249,7 @@ final class InProcessCluster implements AutoCloseable {
 
   /** Runs the command line against this cluster. */
   Shell.Result run(String... arguments) {
-    return Shell.ashlar(
+    return Shell.quickly(
         Duration.ofMinutes(2),
         Stream.concat(Stream.of(arguments), Stream.of("--cluster", address()))
             .toArray(String[]::new));

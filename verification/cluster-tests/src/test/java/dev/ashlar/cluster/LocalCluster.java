@@ -139,7 +139,7 @@ final class LocalCluster implements AutoCloseable {
   Shell.Result run(String... arguments) {
     List<String> command = new ArrayList<>(List.of(arguments));
     command.addAll(1, List.of("--cluster", address()));
-    return Shell.ashlar(Duration.ofMinutes(3), command.toArray(String[]::new));
+    return Shell.quickly(Duration.ofMinutes(3), command.toArray(String[]::new));
   }
 
   /** Name of the master that leads; waits for one, since there may be none for a moment. */

@@ -1,5 +1,7 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -8,6 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -23,7 +27,43 @@ final class Shell {
     }
   }
 
+  /** Commands that neither start a process nor keep running, nor change the state of their JVM. */
+  private static final Set<String> SHORT_LIVED =
+      Set.of(
+          "status",
+          "stat",
+          "ls",
+          "du",
+          "df",
+          "health",
+          "jobs",
+          "risk",
+          "fsck",
+          "scrub",
+          "journal",
+          "wait-healthy",
+          "server",
+          "disk",
+          "masters",
+          "policy",
+          "quota",
+          "snapshot",
+          "mkdir",
+          "rm",
+          "put",
+          "get");
+
   private Shell() {}
+
+  /** Like {@link #ashlar}, but in this JVM where the command allows it. */
+  static Result quickly(Duration limit, String... arguments) {
+    return SHORT_LIVED.contains(arguments[0])
+        ? assertTimeoutPreemptively(
+            limit.multipliedBy(Await.TIMEOUT_FACTOR),
+            () -> CommandRun.of(Map.of(), new byte[0], arguments).asText(),
+            () -> String.join(" ", arguments))
+        : ashlar(limit, arguments);
+  }
 
   static Result ashlar(Duration limit, String... arguments) {
     return run(limit, command(arguments));

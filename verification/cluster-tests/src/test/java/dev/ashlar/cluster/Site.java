@@ -1,22 +1,15 @@
 package dev.ashlar.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.launcher.Main;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.Volumes;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
-import java.nio.channels.Channels;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -27,13 +20,6 @@ final class Site implements AutoCloseable {
   final AshlarFileSystem fs;
   final Volumes volumes;
   private final Path credentials;
-
-  /** The end of a command. */
-  record Result(int exit, byte[] out, String err) {
-    String text() {
-      return new String(out, UTF_8) + err;
-    }
-  }
 
   Site(Path dir) throws IOException {
     cluster = new InProcessCluster(dir, 1, 3).empty(); // tests count all snapshots of a volume
@@ -50,34 +36,24 @@ final class Site implements AutoCloseable {
   }
 
   /** Runs a command line whose words are separated by single spaces. */
-  Result attempt(String line, byte[] input) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Terminal terminal =
-        new Terminal(
-            new ByteArrayInputStream(input),
-            new PrintStream(out, true, UTF_8),
-            Channels.newChannel(out),
-            new PrintStream(err, true, UTF_8),
-            false,
-            false,
-            Map.of(
-                "ASHLAR_CLUSTER", cluster.address(), "ASHLAR_CREDENTIALS", credentials.toString()));
-    int exit = Main.program(terminal).run(line.strip().split(" ", -1));
-    return new Result(exit, out.toByteArray(), err.toString(UTF_8));
+  CommandRun attempt(String line, byte[] input) {
+    return CommandRun.of(
+        Map.of("ASHLAR_CLUSTER", cluster.address(), "ASHLAR_CREDENTIALS", credentials.toString()),
+        input,
+        line.strip().split(" ", -1));
   }
 
-  Result run(String line, byte... input) {
-    Result result = attempt(line, input);
-    assertEquals(0, result.exit, result::err);
+  CommandRun run(String line, byte... input) {
+    CommandRun result = attempt(line, input);
+    assertEquals(0, result.exit(), result::err);
     return result;
   }
 
   /** Returns the error message. */
   String refused(String line) {
-    Result result = attempt(line, new byte[0]);
-    assertNotEquals(0, result.exit, line);
-    return result.err;
+    CommandRun result = attempt(line, new byte[0]);
+    assertNotEquals(0, result.exit(), line);
+    return result.err();
   }
 
   @Override

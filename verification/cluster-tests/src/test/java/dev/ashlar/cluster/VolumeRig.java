@@ -4,16 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.torture.Await;
-import dev.ashlar.volume.cli.VolumeCommand;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -136,26 +129,13 @@ final class VolumeRig implements AutoCloseable {
 
   /** Runs {@code ashlar volume} in this process. Operands that start with ./ are scratch files. */
   Shell.Result tryVolume(String arguments, byte[] input) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Terminal terminal =
-        new Terminal(
-            new ByteArrayInputStream(input),
-            new PrintStream(out, true, StandardCharsets.UTF_8),
-            Channels.newChannel(out),
-            new PrintStream(err, true, StandardCharsets.UTF_8),
-            false,
-            false,
-            Map.of("ASHLAR_CLUSTER", cluster.address()));
-    int exit =
-        new Program(
-                List.of(new Program.Section("", List.of(new VolumeCommand()))), terminal, "test")
-            .run(
-                Arrays.stream(("volume " + arguments).split(" ", -1))
-                    .map(word -> word.startsWith("./") ? dir.resolve(word).toString() : word)
-                    .toArray(String[]::new));
-    return new Shell.Result(
-        exit, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    return CommandRun.of(
+            Map.of("ASHLAR_CLUSTER", cluster.address()),
+            input,
+            Arrays.stream(("volume " + arguments).split(" ", -1))
+                .map(word -> word.startsWith("./") ? dir.resolve(word).toString() : word)
+                .toArray(String[]::new))
+        .asText();
   }
 
   String volume(String arguments) {
