@@ -18,18 +18,21 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Programs written against release 0.1.0, and the clients of 0.1.0 and 0.3.0, on today's cluster.
- */
+/** Programs written against the releases, and the clients of all releases, on today's cluster. */
 @Tag("extended")
 final class ReleasedClientTest {
   private static final String MAIN = "dev.ashlar.launcher.Main";
+  private static final Pattern JSON_FIELD = Pattern.compile("\"\\w+\":");
 
   @TempDir static Path dir;
   private static InProcessCluster cluster;
@@ -50,16 +53,17 @@ final class ReleasedClientTest {
     checkApi(System.getProperty("java.class.path"));
   }
 
-  @Test
-  void releasedApiHoldsWithTheReleasedLibrary() throws Exception {
-    checkApi(releasedJars());
+  @ParameterizedTest
+  @ValueSource(strings = {"0.1.0", "0.3.0", "0.4.0"})
+  void releasedApiHoldsWithTheReleasedLibrary(String release) throws Exception {
+    checkApi(jars(release));
   }
 
   @Test
   void releasedClientReadsSupportedFilesAndRefusesOthers() throws Exception {
     Path testClasses =
         Path.of(FixtureFiles.class.getProtectionDomain().getCodeSource().getLocation().toURI());
-    String released = releasedJars() + ":" + testClasses;
+    String released = jars("0.1.0") + ":" + testClasses;
     java(released, FixtureFiles.class.getName(), cluster.address(), "write", "1").mustSucceed();
     byte[] content = FixtureFiles.bytes(9, 4_500_000);
     try (AshlarFileSystem fs = cluster.connect()) {
@@ -83,7 +87,7 @@ final class ReleasedClientTest {
     try (AshlarFileSystem fs = cluster.connect()) {
       FileHandle file = FixtureJournal.create(fs);
       String listing =
-          java(releasedJars(), MAIN, "ls", "-l", "--cluster", cluster.address(), "/journaled")
+          java(jars("0.1.0"), MAIN, "ls", "-l", "--cluster", cluster.address(), "/journaled")
               .mustSucceed()
               .out();
       assertTrue(listing.contains(" " + FixtureJournal.content().length + " "), listing);
@@ -91,29 +95,77 @@ final class ReleasedClientTest {
     }
   }
 
-  @Test
-  void releasedApiHoldsWithLibrary030() throws Exception {
-    checkApi(jars030());
-  }
-
-  @Test
-  void client030SharesAFileWithThePresentClient() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"0.3.0", "0.4.0"})
+  void releasedClientSharesAFileWithThePresentClient(String release) throws Exception {
     byte[] content = FixtureFiles.bytes(10, 4_500_000);
-    Path local = Files.write(dir.resolve("shared"), content);
-    java(jars030(), MAIN, "put", "--cluster", cluster.address(), local.toString(), "/shared")
+    Path local = Files.write(dir.resolve(release), content);
+    java(
+            jars(release),
+            MAIN,
+            "put",
+            "--cluster",
+            cluster.address(),
+            local.toString(),
+            "/" + release)
         .mustSucceed();
     byte[] change = FixtureFiles.bytes(11, 70_000);
     try (AshlarFileSystem fs = cluster.connect()) {
-      FixtureFiles.expect(fs, "shared", content);
-      try (FileHandle file = fs.open(FixtureFiles.inode(fs, "shared"), OpenMode.WRITE)) {
+      FixtureFiles.expect(fs, release, content);
+      try (FileHandle file = fs.open(FixtureFiles.inode(fs, release), OpenMode.WRITE)) {
         fs.write(file, 1_000_000, ByteBuffer.wrap(change));
         fs.fsync(file);
       }
     }
     System.arraycopy(change, 0, content, 1_000_000, change.length);
-    java(jars030(), MAIN, "get", "--cluster", cluster.address(), "/shared", dir + "/changed")
+    java(
+            jars(release),
+            MAIN,
+            "get",
+            "--cluster",
+            cluster.address(),
+            "/" + release,
+            local + ".changed")
         .mustSucceed();
-    assertArrayEquals(content, Files.readAllBytes(dir.resolve("changed")));
+    assertArrayEquals(content, Files.readAllBytes(Path.of(local + ".changed")));
+  }
+
+  /** Each line runs with both programs, and each program has its own name for NAME. */
+  @Test
+  void scriptsFor040KeepTheirExitCodesAndJsonFields() throws IOException {
+    String released = jars("0.4.0");
+    Path local = Files.writeString(dir.resolve("text"), "text");
+    List<String> lines =
+        List.of(
+            "0 mkdir /NAME",
+            "0 put " + local + " /NAME/file",
+            "0 snapshot create /NAME@first",
+            "1 snapshot create /NAME@first",
+            "0 snapshot list /NAME --json",
+            "0 quota set /NAME --bytes 1g",
+            "0 quota list --json",
+            "0 rm /NAME/file",
+            "0 snapshot restore /NAME@first",
+            "0 stat /NAME/file --json",
+            "0 volume create NAME 16m",
+            "0 volume snapshot NAME@first",
+            "0 volume info NAME --json",
+            "0 status --json");
+    for (String line : lines) {
+      String command = line.substring(2) + " --cluster " + cluster.address();
+      Shell.Result old = java(released, MAIN, command.replace("NAME", "old").split(" ", -1));
+      CommandRun present =
+          CommandRun.of(Map.of(), new byte[0], command.replace("NAME", "new").split(" ", -1));
+      int exit = Character.getNumericValue(line.charAt(0));
+      assertEquals(exit, old.exit(), line + ": " + old);
+      assertEquals(exit, present.exit(), line + ": " + present.text());
+      assertEquals(line.endsWith("--json"), JSON_FIELD.matcher(old.out()).find(), line);
+      JSON_FIELD
+          .matcher(old.out())
+          .results()
+          .forEach(field ->
+              assertTrue(present.text().contains(field.group()), line + ": " + field.group()));
+    }
   }
 
   private static void checkApi(String classPath) throws URISyntaxException {
@@ -123,15 +175,13 @@ final class ReleasedClientTest {
     assertTrue(out.contains("released API holds"), out);
   }
 
-  private static String releasedJars() {
-    return jars("ASHLAR_RELEASED_LIB", "0.1.0");
-  }
-
-  private static String jars030() {
-    return jars("ASHLAR_RELEASED_0_3_LIB", "0.3.0");
-  }
-
-  private static String jars(String variable, String version) {
+  private static String jars(String version) {
+    String variable =
+        switch (version) {
+          case "0.1.0" -> "ASHLAR_RELEASED_LIB";
+          case "0.3.0" -> "ASHLAR_RELEASED_0_3_LIB";
+          default -> "ASHLAR_RELEASED_0_4_LIB";
+        };
     String jars = System.getenv().getOrDefault(variable, "");
     String reason = "Set " + variable + " to the output of .ci/build-release " + version;
     assertFalse(jars.isEmpty() && "true".equals(System.getenv("CI")), reason);
