@@ -3,6 +3,7 @@ package dev.ashlar.maintenance;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
@@ -88,7 +89,18 @@ final class BackgroundReencoding implements Job {
     } catch (AshlarException | RuntimeException e) {
       LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
     }
-    failures.putAll(compactor.failures());
+    compactor
+        .failures()
+        .forEach((item, e) -> {
+          if (!disksAreAbsent(e)) {
+            failures.put(item, e);
+          }
+        });
+  }
+
+  /** The job only waits then, and health reports the outage. */
+  private static boolean disksAreAbsent(Exception e) {
+    return e instanceof AshlarException known && NarrowPolicy.offeredBy(known).isPresent();
   }
 
   private boolean isCurrent(Assignment assigned) {

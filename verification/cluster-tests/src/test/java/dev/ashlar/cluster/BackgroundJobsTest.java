@@ -12,6 +12,7 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.maintenance.BackgroundReclamation;
+import dev.ashlar.maintenance.Maintenance;
 import dev.ashlar.maintenance.ScheduledSnapshots;
 import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterServer;
@@ -22,6 +23,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -34,6 +36,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -110,6 +113,38 @@ class BackgroundJobsTest {
       writer.write(ByteBuffer.allocate(20_000));
       return writer.commit();
     }
+  }
+
+  @Test
+  void reencoderWaitsWithoutFailingWhileAServerIsAbsent() throws Exception {
+    cluster.stopServer(3);
+    try (Worker _ =
+        Maintenance.start(
+            new Worker.Settings(
+                "worker",
+                cluster.addresses().getFirst(),
+                null,
+                Duration.ofHours(1),
+                Duration.ZERO))) {
+      put(fs, "/narrow");
+      InProcessCluster.await(
+          "the job to see the chunk",
+          () ->
+              reencoder()
+                  .filter(job -> job.progress().contains(new JobStatus.Count("chunks_left", 1)))
+                  .isPresent());
+      long rounds = reencoder().orElseThrow().rounds();
+      InProcessCluster.await(
+          "a whole round", () -> reencoder().filter(job -> job.rounds() > rounds + 1).isPresent());
+      assertEquals("", reencoder().orElseThrow().lastError());
+    } finally {
+      fs.unlink(Attr.ROOT, "narrow");
+      cluster.start();
+    }
+  }
+
+  private static Optional<JobStatus> reencoder() throws AshlarException {
+    return fs.admin().jobs().stream().filter(job -> job.name().equals("re-encoder")).findAny();
   }
 
   @Test
