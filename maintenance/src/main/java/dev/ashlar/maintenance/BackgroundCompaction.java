@@ -49,17 +49,21 @@ final class BackgroundCompaction implements Job {
   }
 
   @Override
+  public boolean isDue() {
+    long now = System.nanoTime();
+    return now - nextRoundNs >= 0
+        || (now - nextRequestNs >= 0 && requests.getAsLong() != servedRequests);
+  }
+
+  @Override
   public void run() {
     long start = System.nanoTime();
-    long requested = requests.getAsLong();
-    if (start - nextRoundNs >= 0 || (start - nextRequestNs >= 0 && requested != servedRequests)) {
-      servedRequests = requested;
-      long skipped = round();
-      // Requests that find no work cannot keep the leader searching.
-      long end = System.nanoTime();
-      nextRequestNs = end + (skipped == 0 ? 0 : 10 * (end - start));
-      nextRoundNs = end + interval.multipliedBy(1 + skipped).toNanos();
-    }
+    servedRequests = requests.getAsLong();
+    long skipped = round();
+    // Requests that find no work cannot keep the leader searching.
+    long end = System.nanoTime();
+    nextRequestNs = end + (skipped == 0 ? 0 : 10 * (end - start));
+    nextRoundNs = end + interval.multipliedBy(1 + skipped).toNanos();
   }
 
   @Override

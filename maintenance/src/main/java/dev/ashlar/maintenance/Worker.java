@@ -78,7 +78,7 @@ public final class Worker implements AutoCloseable {
   }
 
   /** Adds a job that runs in every worker. */
-  void runEverywhere(String name, long memoryBytes, JobFactory factory) {
+  public void runEverywhere(String name, long memoryBytes, JobFactory factory) {
     add(name, () -> assignment().shares() > 0, memoryBytes, factory);
   }
 
@@ -131,7 +131,7 @@ public final class Worker implements AutoCloseable {
             Job job = factory.create(files, assigned);
             Thread.sleep(job.pause());
             while (assigned.getAsBoolean()) {
-              boolean completed = runner.run(job);
+              boolean completed = !job.isDue() || runner.run(job);
               Thread.sleep(completed || job.pause().compareTo(RETRY) > 0 ? job.pause() : RETRY);
             }
           } catch (AshlarException | RuntimeException e) {

@@ -3,26 +3,30 @@ package dev.ashlar.launcher.server;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
+import dev.ashlar.client.Compactor;
 import dev.ashlar.maintenance.Maintenance;
 import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The maintenance process of a master, which is a child of the master's process. It is restarted
- * when it dies, logs through the master, and ends when its standard input closes.
+ * when it dies or stops answering, logs through the master, and ends when its standard input
+ * closes.
  */
 @NullMarked
 public final class MaintenanceProcess implements AutoCloseable {
@@ -34,6 +38,16 @@ public final class MaintenanceProcess implements AutoCloseable {
   private static final Duration POLL = Duration.ofSeconds(1);
   private static final Duration MAX_RESTART_DELAY = Duration.ofSeconds(30);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+
+  /** A child that has run for this long no longer counts as crashing. */
+  private static final Duration STABLE = Duration.ofMinutes(5);
+
+  private static final int REPORTED_EXITS = 3;
+
+  /** Polls, not time, so that a pause of the master is not blamed on the child. */
+  private static final int MAX_SILENT_POLLS = 30;
+
+  private static final int POLLS_FOR_START = 90;
 
   private final MasterServer master;
   private final List<String> command;
@@ -71,13 +85,32 @@ public final class MaintenanceProcess implements AutoCloseable {
               credentials,
               Duration.parse(arguments.get(3)),
               Duration.parse(arguments.get(4)));
-      try (Worker _ = startJobs(settings, Boolean.parseBoolean(arguments.get(5)))) {
-        System.in.transferTo(OutputStream.nullOutputStream());
+      try (Worker worker = startJobs(settings, Boolean.parseBoolean(arguments.get(5)))) {
+        reportExits(worker, settings.master(), Integer.parseInt(arguments.get(6)));
+        while (System.in.read() >= 0) {
+          System.out.println(); // the answer to a poll
+        }
       }
       return ExitCode.GOOD;
     } catch (IOException e) {
       LOG.error("The maintenance process cannot run: {}", e.getMessage());
       return ExitCode.FAILED;
+    }
+  }
+
+  /** Fails a job while this process is young, if several before it have ended. */
+  private static void reportExits(Worker worker, String master, int exits) {
+    long stableNs = System.nanoTime() + STABLE.toNanos();
+    Job report =
+        () -> {
+          if (System.nanoTime() - stableNs < 0) {
+            throw new IOException(
+                "The maintenance process of %s has ended %d times in a row; see that master's log"
+                    .formatted(master, exits));
+          }
+        };
+    if (exits >= REPORTED_EXITS) {
+      worker.runEverywhere("supervision", Compactor.MEMORY_BYTES, (_, _) -> report);
     }
   }
 
@@ -93,26 +126,38 @@ public final class MaintenanceProcess implements AutoCloseable {
   private void supervise() {
     try {
       master.started().get();
-      for (long delayNs = POLL.toNanos(); ; ) {
+      for (int exits = 0; ; ) {
         long startNs = System.nanoTime();
-        runChild();
-        boolean ranLong = System.nanoTime() - startNs > MAX_RESTART_DELAY.toNanos();
-        delayNs = ranLong ? POLL.toNanos() : Math.min(2 * delayNs, MAX_RESTART_DELAY.toNanos());
-        TimeUnit.NANOSECONDS.sleep(delayNs);
+        runChild(exits);
+        exits = System.nanoTime() - startNs > STABLE.toNanos() ? 1 : exits + 1;
+        Thread.sleep(
+            Collections.min(List.of(POLL.multipliedBy((long) exits * exits), MAX_RESTART_DELAY)));
       }
     } catch (InterruptedException | ExecutionException e) {
       LOG.debug("The master has stopped, and so has its maintenance process", e);
     }
   }
 
-  private void runChild() throws InterruptedException {
+  private void runChild(int exits) throws InterruptedException {
     master.expectMaintenance();
     try {
-      Process child = new ProcessBuilder(command).redirectErrorStream(true).start();
-      Thread.ofPlatform().daemon().name("maintenance-log").start(() -> relayLog(child));
+      Process child =
+          new ProcessBuilder(Stream.concat(command.stream(), Stream.of("" + exits)).toList())
+              .redirectErrorStream(true)
+              .start();
+      AtomicInteger silentPolls = new AtomicInteger(-POLLS_FOR_START);
+      Thread.ofPlatform()
+          .daemon()
+          .name("maintenance-log")
+          .start(() -> relayLog(child, silentPolls));
       try {
         while (!child.waitFor(POLL)) {
           master.expectMaintenance(); // each new term must learn it
+          if (silentPolls.incrementAndGet() > MAX_SILENT_POLLS) {
+            LOG.warn("The maintenance process does not answer, and will be restarted");
+            return;
+          }
+          poll(child);
         }
         LOG.warn(
             "The maintenance process has exited with code {}, and will be restarted",
@@ -125,10 +170,22 @@ public final class MaintenanceProcess implements AutoCloseable {
     }
   }
 
-  private static void relayLog(Process child) {
+  private static void poll(Process child) {
+    try {
+      child.getOutputStream().write(0);
+      child.getOutputStream().flush();
+    } catch (IOException e) {
+      LOG.debug("The maintenance process has closed its input", e);
+    }
+  }
+
+  private static void relayLog(Process child, AtomicInteger silentPolls) {
     try (BufferedReader lines = child.inputReader(StandardCharsets.UTF_8)) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-        Logs.relay(line);
+        silentPolls.set(0);
+        if (!line.isEmpty()) {
+          Logs.relay(line);
+        }
       }
     } catch (IOException e) {
       LOG.debug("The log of the maintenance process has ended", e);
@@ -136,10 +193,12 @@ public final class MaintenanceProcess implements AutoCloseable {
   }
 
   /** Lets the child release its leases, unless it is paused or hangs. */
-  private static void stop(Process child) throws IOException, InterruptedException {
+  private static void stop(Process child) throws InterruptedException {
     try {
       child.getOutputStream().close();
       var _ = child.waitFor(STOP_TIMEOUT);
+    } catch (IOException e) {
+      LOG.debug("The maintenance process has closed its input", e);
     } finally {
       child.toHandle().destroyForcibly();
     }

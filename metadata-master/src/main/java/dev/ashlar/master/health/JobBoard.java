@@ -44,11 +44,13 @@ public final class JobBoard {
   private final Map<String, JobRunner> duties = new ConcurrentSkipListMap<>();
   private final SequencedMap<String, Received> workers = new LinkedHashMap<>();
   private final SequencedMap<String, Received> gateways = new LinkedHashMap<>();
+  private String primary;
   private long checkedInNs;
   private boolean expectsWorkers;
 
   public JobBoard(String leader, World world) {
     this.leader = leader;
+    primary = leader;
     this.world = world;
     startNs = world.nanoTime();
     checkedInNs = startNs;
@@ -70,7 +72,10 @@ public final class JobBoard {
     expectsWorkers = true;
   }
 
-  /** The leader's own maintenance process is the primary. Another takes over while it is silent. */
+  /**
+   * The primary is at first the leader's own process. It changes only when it falls silent, so that
+   * a process that keeps crashing cannot take the jobs back.
+   */
   public synchronized Share checkIn(CheckIn worker) {
     String name = name(worker.master());
     checkedInNs = world.nanoTime();
@@ -81,7 +86,9 @@ public final class JobBoard {
     expire();
     List<String> live = workers.keySet().stream().sorted().toList();
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
-    String primary = termIsNew || live.contains(leader) ? leader : live.getFirst();
+    if (!termIsNew && !live.contains(primary)) {
+      primary = live.getFirst();
+    }
     return new Share(name.equals(primary), live.indexOf(name), live.size());
   }
 

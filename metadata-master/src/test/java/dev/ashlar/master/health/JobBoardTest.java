@@ -45,15 +45,15 @@ class JobBoardTest {
   }
 
   @Test
-  void anotherWorkerIsPrimaryOnlyWhileTheLeadersIsSilent() {
+  void primaryChangesOnlyWhenItFallsSilent() {
     assertEquals(new Share(false, 0, 1), checkIn("m1"));
     assertEquals(new Share(true, 1, 2), checkIn("m2"));
     assertEquals(new Share(false, 2, 3), checkIn("m3"));
     seconds += 6;
     assertEquals(new Share(true, 0, 1), checkIn("m1"));
     assertEquals(new Share(false, 1, 2), checkIn("m3"));
-    assertEquals(new Share(true, 1, 3), checkIn("m2"));
-    assertEquals(new Share(false, 0, 3), checkIn("m1"));
+    assertEquals(new Share(false, 1, 3), checkIn("m2"));
+    assertEquals(new Share(true, 0, 3), checkIn("m1"));
   }
 
   @Test

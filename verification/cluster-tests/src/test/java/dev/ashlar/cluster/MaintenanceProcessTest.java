@@ -9,6 +9,7 @@ import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -50,15 +51,19 @@ class MaintenanceProcessTest {
     return fs.admin().jobs().stream().filter(job -> job.name().equals(name)).toList();
   }
 
-  private static boolean schedulesRunBeside(String master) throws IOException {
-    return jobs("snapshot-schedule").stream()
-        .anyMatch(job -> job.runner().endsWith(master) && job.lastSuccessMs() > 0);
+  /** The master whose process alone runs the schedules, or an empty name. */
+  private static String primary() throws IOException {
+    List<JobStatus> jobs = jobs("snapshot-schedule");
+    return jobs.size() == 1 && jobs.getFirst().lastSuccessMs() > 0
+        ? jobs.getFirst().runner().replaceFirst(".* ", "")
+        : "";
   }
 
   private static void awaitAllProcesses() {
-    InProcessCluster.await(
+    Await.until(
         "all processes to check in",
-        () -> jobs("re-encoder").size() == 3 && schedulesRunBeside(cluster.leader()));
+        Duration.ofMinutes(2),
+        () -> jobs("re-encoder").size() == 3 && !primary().isEmpty());
   }
 
   private static void signal(ProcessHandle process, String signal) {
@@ -78,33 +83,34 @@ class MaintenanceProcessTest {
   }
 
   @Test
-  void killedProcessIsRestarted() throws IOException {
+  void killedProcessIsRestartedAndRepeatedExitsAreReported() throws IOException {
     awaitAllProcesses();
-    String leader = cluster.leader();
-    ProcessHandle first = process(leader).orElseThrow();
-    first.destroyForcibly();
-    InProcessCluster.await(
-        "a new process", () -> process(leader).filter(p -> !p.equals(first)).isPresent());
+    for (int i = 0; i < 3; i++) {
+      ProcessHandle killed = process("master-1").orElseThrow();
+      killed.destroyForcibly();
+      InProcessCluster.await(
+          "a new process", () -> process("master-1").filter(p -> !p.equals(killed)).isPresent());
+    }
     assertTrue(
-        Files.readString(cluster.dir().resolve("logs/" + leader + ".log"))
+        Files.readString(cluster.dir().resolve("logs/master-1.log"))
             .contains("exited with code 137"));
+    InProcessCluster.await(
+        "a warning", () -> cluster.run("health").out().contains("process of master-1 has ended"));
   }
 
   @Test
-  void schedulesContinueWhileTheLeadersProcessIsPaused() throws IOException {
+  void schedulesContinueWhileTheirProcessIsPausedAndItIsReplaced() throws IOException {
     awaitAllProcesses();
-    ProcessHandle paused = process(cluster.leader()).orElseThrow();
+    ProcessHandle paused = process(primary()).orElseThrow();
     signal(paused, "STOP");
     try {
       long directory = fs.mkdirs("/scheduled", 0755).inode();
       fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "", 3_600_000, 1));
       InProcessCluster.await("a snapshot", () -> !fs.snapshots().list(directory).isEmpty());
+      Await.until("its master to kill it", Duration.ofMinutes(3), () -> !paused.isAlive());
     } finally {
-      signal(paused, "CONT");
+      paused.destroyForcibly();
     }
-    InProcessCluster.await(
-        "the job to move back",
-        () -> jobs("snapshot-schedule").size() == 1 && schedulesRunBeside(cluster.leader()));
   }
 
   @Test
@@ -114,9 +120,7 @@ class MaintenanceProcessTest {
     ProcessHandle orphan = process(first).orElseThrow();
     cluster.signal(first, "STOP");
     try {
-      InProcessCluster.await(
-          "the job to move",
-          () -> !cluster.leader().equals(first) && schedulesRunBeside(cluster.leader()));
+      InProcessCluster.await("the job to move", () -> !List.of("", first).contains(primary()));
     } finally {
       cluster.kill(first);
       cluster.up();

@@ -40,6 +40,11 @@ public interface Job {
     return List.of();
   }
 
+  /** Whether a round should start now, for a job that has a thread of its own. */
+  default boolean isDue() {
+    return true;
+  }
+
   /** The pause before the next round, for a job that has a thread of its own. */
   default Duration pause() {
     return Duration.ofSeconds(1);
