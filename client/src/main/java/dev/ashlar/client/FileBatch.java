@@ -9,6 +9,7 @@ import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -97,7 +98,7 @@ public final class FileBatch {
         outcomes.add(
             new MasterReply.PackedOutcome(
                 null, new ErrorReply(e.code(), String.valueOf(e.getMessage()))));
-        if (e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT) {
+        if (Retry.isOutage(e)) {
           failure = e; // each further file would wait as long
         }
       }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -172,13 +173,8 @@ public final class ObjectStore {
     } finally {
       mark(parent, new Command.SetXattr(parent, ObjectCommand.IMPLICIT, new byte[0], false, false));
     }
-    try {
-      prune(bucket, key.substring(0, key.lastIndexOf('/', key.length() - 2) + 1));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS) { // it has become an object
-        throw e;
-      }
-    }
+    String prefix = key.substring(0, key.lastIndexOf('/', key.length() - 2) + 1);
+    Calls.attempt(() -> prune(bucket, prefix), ErrorCode.EXISTS); // it has become an object
     return removed;
   }
 

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -140,14 +141,7 @@ public final class PosixFileSystem implements Closeable {
           stale(links, answer));
     }
     List<NodeRequest.Link> stale = staleLinks(links);
-    try {
-      return new CheckedLookup(lookup(parent, name), stale);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return new CheckedLookup(null, stale);
-    }
+    return new CheckedLookup(Calls.orNull(() -> lookup(parent, name), ErrorCode.NOT_FOUND), stale);
   }
 
   private boolean canCheckInQuery(long inode, List<NodeRequest.Link> links) {
@@ -374,15 +368,9 @@ public final class PosixFileSystem implements Closeable {
     if (files.isEmpty()) {
       return;
     }
-    try {
-      Attr attr = lookup(parent, name);
-      if (NodeType.of(attr) == NodeType.FILE) {
-        files.retain(attr.inode());
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
+    Attr attr = Calls.orNull(() -> lookup(parent, name), ErrorCode.NOT_FOUND);
+    if (attr != null && NodeType.of(attr) == NodeType.FILE) {
+      Calls.attempt(() -> files.retain(attr.inode()), ErrorCode.NOT_FOUND);
     }
   }
 

@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.posix.SharedFile;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -42,14 +43,7 @@ public final class PosixXattrs {
     if ((cacheable && queries.lacksXattrs(inode)) || isDropped(inode, name)) {
       return null;
     }
-    try {
-      return fs.getxattr(inode, name);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NO_ATTRIBUTE) {
-        throw e;
-      }
-      return null;
-    }
+    return Calls.orNull(() -> fs.getxattr(inode, name), ErrorCode.NO_ATTRIBUTE);
   }
 
   /** The masters remove the capabilities when the buffered writes are published. */

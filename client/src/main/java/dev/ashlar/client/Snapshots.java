@@ -9,6 +9,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
@@ -142,16 +143,9 @@ public final class Snapshots {
 
   /** Ends a hold. Returns false if there is no such hold or snapshot. */
   public boolean release(long directory, String name, String holder) throws AshlarException {
-    try {
-      mastersWithLocks()
-          .submit(new TreeCommand.ReleaseSnapshot(directory, name, holder), MasterReply.Done.class);
-      return true;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return false;
-    }
+    var command = new TreeCommand.ReleaseSnapshot(directory, name, holder);
+    return Calls.attempt(
+        () -> mastersWithLocks().submit(command, MasterReply.Done.class), ErrorCode.NOT_FOUND);
   }
 
   /**

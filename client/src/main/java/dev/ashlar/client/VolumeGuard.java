@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -76,14 +77,9 @@ public final class VolumeGuard {
     if (!inside && !volumes.mayLeadThrough(parent, name)) {
       return;
     }
-    Attr entry;
-    try {
-      entry = fs.lookup(parent, name);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND) {
-        return;
-      }
-      throw e;
+    Attr entry = Calls.orNull(() -> fs.lookup(parent, name), ErrorCode.NOT_FOUND);
+    if (entry == null) {
+      return;
     }
     if (inside) {
       checkFile(parent, name, entry, onlyAttached);

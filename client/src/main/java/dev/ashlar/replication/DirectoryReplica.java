@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -34,14 +35,7 @@ public record DirectoryReplica(
   }
 
   private List<TreeReply.Snapshot> all() throws AshlarException {
-    try {
-      return fs.snapshots().list(directory());
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return List.of();
-    }
+    return Calls.orElse(() -> fs.snapshots().list(directory()), List.of(), ErrorCode.NOT_FOUND);
   }
 
   private static Point point(TreeReply.Snapshot snapshot) {

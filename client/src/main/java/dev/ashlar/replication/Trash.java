@@ -5,6 +5,7 @@ import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
@@ -66,12 +67,8 @@ final class Trash {
 
   /** Moves an entry here. A further name of a file that is here already is removed. */
   void put(long directory, String entry, long object) throws AshlarException {
-    try {
-      fs.rename(directory, entry, inode, nameOf(object), true, false);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS) {
-        throw e;
-      }
+    if (!Calls.attempt(
+        () -> fs.rename(directory, entry, inode, nameOf(object), true, false), ErrorCode.EXISTS)) {
       fs.unlink(directory, entry);
     }
   }

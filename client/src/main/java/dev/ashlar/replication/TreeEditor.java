@@ -12,6 +12,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -50,13 +51,9 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private record Open(
       @Nullable FileEditor content,
       Change.Metadata metadata,
-      Creation object,
+      Calls.Call<Attr, AshlarException> object,
       boolean mayHaveXattrs,
       long link) {}
-
-  private interface Creation {
-    Attr run() throws AshlarException;
-  }
 
   private final AshlarFileSystem fs;
   private final PosixFileSystem posix;
@@ -106,15 +103,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   static @Nullable Attr find(AshlarFileSystem fs, long directory, String name)
       throws AshlarException {
     FileNames.check(name);
-    try {
-      Attr found = fs.lookup(directory, name);
-      return SnapshotIds.slot(found.inode()) == SnapshotIds.LIST_SLOT ? null : found;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return null;
-    }
+    Attr found = Calls.orNull(() -> fs.lookup(directory, name), ErrorCode.NOT_FOUND);
+    return found == null || SnapshotIds.slot(found.inode()) == SnapshotIds.LIST_SLOT ? null : found;
   }
 
   @Override

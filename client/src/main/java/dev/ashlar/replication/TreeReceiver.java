@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
@@ -118,15 +119,7 @@ public final class TreeReceiver implements Replica.Receiver {
   }
 
   static boolean exists(AshlarFileSystem fs, String path) throws AshlarException {
-    try {
-      var _ = fs.resolve(path);
-      return true;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return false;
-    }
+    return Calls.attempt(() -> fs.resolve(path), ErrorCode.NOT_FOUND);
   }
 
   private static void removeEmpty(AshlarFileSystem fs, List<String> directories) {

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -67,14 +68,10 @@ record FileLayout(
 
   /** Reads the current layout. Returns null if the masters are too old to report extents. */
   static @Nullable FileLayout read(AshlarFileSystem fs, Attr file) throws AshlarException {
-    ExtentReply.Usage usage;
-    try {
-      usage = fs.usage(file.inode()).usage();
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-        return null;
-      }
-      throw e;
+    ExtentReply.Usage usage =
+        Calls.orNull(() -> fs.usage(file.inode()).usage(), ErrorCode.UNSUPPORTED_VERSION);
+    if (usage == null) {
+      return null;
     }
     Map<Long, ExtentReply.Chunk> found = new LinkedHashMap<>();
     Map<Long, Long> used = new HashMap<>();

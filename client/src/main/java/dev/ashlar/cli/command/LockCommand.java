@@ -15,6 +15,8 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -124,21 +126,11 @@ public final class LockCommand extends DescribedCommand {
   }
 
   private static long findOrCreate(AshlarFileSystem fs, String path) throws AshlarException {
-    try {
-      return fs.resolve(path).attr().inode();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-    }
-    try {
-      return fs.mknod(fs.resolve(Paths.parent(path)).attr().inode(), Paths.name(path), 0644, "")
-          .inode();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS) {
-        throw e;
-      }
-      return fs.resolve(path).attr().inode();
-    }
+    Calls.Call<Attr, AshlarException> find = () -> fs.resolve(path).attr();
+    Calls.Call<Attr, AshlarException> create =
+        () -> fs.mknod(fs.resolve(Paths.parent(path)).attr().inode(), Paths.name(path), 0644, "");
+    return Calls.recover(
+            find, () -> Calls.recover(create, find, ErrorCode.EXISTS), ErrorCode.NOT_FOUND)
+        .inode();
   }
 }

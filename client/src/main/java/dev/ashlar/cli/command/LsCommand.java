@@ -14,8 +14,8 @@ import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteNames;
 import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -179,14 +179,8 @@ public final class LsCommand extends DescribedCommand {
     }
 
     private @Nullable String target(Attr link) throws IOException {
-      try {
-        return files.readlink(link.inode());
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND) {
-          throw e;
-        }
-        return null; // removed since it was listed
-      }
+      return Calls.orNull(
+          () -> files.readlink(link.inode()), ErrorCode.NOT_FOUND); // removed since it was listed
     }
   }
 }

@@ -16,18 +16,12 @@ final class OperandRunner {
   private final String command;
   private boolean failed;
 
-  /** The action for one operand. */
-  @FunctionalInterface
-  interface Action {
-    void run() throws IOException;
-  }
-
   OperandRunner(Invocation in, String command) {
     this.in = in;
     this.command = command;
   }
 
-  void run(String operand, Action action) {
+  void run(String operand, Tasks.Task action) {
     try {
       action.run();
     } catch (UncheckedIOException | IOException e) {

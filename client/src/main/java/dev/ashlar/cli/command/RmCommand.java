@@ -14,6 +14,8 @@ import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -91,7 +93,7 @@ public final class RmCommand extends DescribedCommand {
         try {
           r = files.resolve(Paths.normalize(operand), false);
         } catch (AshlarException e) {
-          if (e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT) {
+          if (Retry.isOutage(e)) {
             throw e;
           }
           continue;
@@ -119,14 +121,12 @@ public final class RmCommand extends DescribedCommand {
       if (List.of(".", "..").contains(Paths.name(operand.replaceAll("/+$", "")))) {
         throw new FailedException("Refusing to remove '.' or '..': specify the directory by name");
       }
-      MasterReply.Resolved r;
-      try {
-        r = files.resolve(path, false);
-      } catch (AshlarException e) {
-        if (force && e.code() == ErrorCode.NOT_FOUND) {
-          return;
-        }
-        throw e;
+      MasterReply.Resolved r =
+          force
+              ? Calls.orNull(() -> files.resolve(path, false), ErrorCode.NOT_FOUND)
+              : files.resolve(path, false);
+      if (r == null) {
+        return;
       }
       files.protectVolumes(r.parent(), r.name());
       if (!r.attr().isDirectory()) {

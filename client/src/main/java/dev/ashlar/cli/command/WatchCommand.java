@@ -13,7 +13,7 @@ import dev.ashlar.client.FileChange;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -107,8 +107,7 @@ public final class WatchCommand extends DescribedCommand {
     try {
       return watcher.poll(POLL);
     } catch (AshlarException e) {
-      boolean outage = e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.UNAVAILABLE;
-      if (!outage || Thread.currentThread().isInterrupted()) {
+      if (!Retry.isOutage(e) || Thread.currentThread().isInterrupted()) {
         throw e;
       }
       return List.of();

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -105,14 +106,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
 
   @Override
   public @Nullable ChunkPlace inspect(long group, long chunk) throws AshlarException {
-    try {
-      return fs.admin().inspectChunk(group, chunk).place();
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND) {
-        return null;
-      }
-      throw e;
-    }
+    return Calls.orNull(() -> fs.admin().inspectChunk(group, chunk).place(), ErrorCode.NOT_FOUND);
   }
 
   @Override

@@ -7,6 +7,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
@@ -27,16 +28,11 @@ public final class RollbackFindings {
   /** Prints the changes since the time of the metadata; nothing if the metadata is current. */
   public static void print(AshlarFileSystem fs, FsckReport report, PrintStream out)
       throws AshlarException {
-    RecoveryReply.State state;
-    try {
-      state = fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
-        return; // older masters do not detect a rollback
-      }
-      throw e;
-    }
-    if (!state.retaining()) {
+    RecoveryReply.State state =
+        Calls.orNull(
+            () -> fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class),
+            ErrorCode.UNSUPPORTED_VERSION); // older masters do not detect a rollback
+    if (state == null || !state.retaining()) {
       return;
     }
     out.println(

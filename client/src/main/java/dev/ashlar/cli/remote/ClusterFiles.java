@@ -12,6 +12,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -136,13 +137,10 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   @Override
   public TreeReply.TreeUsage usage(long directory) throws AshlarException {
-    try {
-      return fs.quotas().usage(directory, false); // a forecast must not recall mounts' delegations
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.PERMISSION) {
-        throw e;
-      }
-      return RemoteFiles.super.usage(directory); // it may be writable all the same
-    }
+    // A forecast must not recall mounts' delegations. An unreadable directory may be writable.
+    return Calls.orElse(
+        () -> fs.quotas().usage(directory, false),
+        RemoteFiles.super.usage(directory),
+        ErrorCode.PERMISSION);
   }
 }

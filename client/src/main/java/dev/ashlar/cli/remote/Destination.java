@@ -4,6 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -97,13 +98,6 @@ public record Destination(
   /** Returns the attributes of a directory entry, or null if it does not exist. */
   public static @Nullable Attr existing(RemoteFiles files, long parent, String name)
       throws IOException {
-    try {
-      return files.lookup(parent, name);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND) {
-        return null;
-      }
-      throw e;
-    }
+    return Calls.orNull(() -> files.lookup(parent, name), ErrorCode.NOT_FOUND);
   }
 }

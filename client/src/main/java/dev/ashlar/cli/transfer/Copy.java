@@ -7,8 +7,8 @@ import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -176,12 +176,7 @@ public final class Copy {
   }
 
   private void file(String path, Attr listed, Place place) throws IOException {
-    try {
-      cloneFile(listed, place);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
+    if (!Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
       cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
     }
     progress.bytes(listed.size());

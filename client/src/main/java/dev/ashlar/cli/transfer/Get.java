@@ -9,10 +9,10 @@ import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -294,14 +294,10 @@ public final class Get implements AutoCloseable {
    * large tree; in that case it is opened by path.
    */
   private FileReader reader(Attr seen, String path, boolean followLast) throws IOException {
-    try {
-      return files.reader(seen.inode());
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return files.reader(path, followLast);
-    }
+    return Calls.recover(
+        () -> files.reader(seen.inode()),
+        () -> files.reader(path, followLast),
+        ErrorCode.NOT_FOUND);
   }
 
   private void content(FileReader reader, String path, WritableByteChannel target)

@@ -9,8 +9,8 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
@@ -295,14 +295,10 @@ public final class Put {
       progress.expect(1, stat.size());
     }
     if (stat.regular()) {
-      try {
-        writeFile(source, stat, place, keep);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.LEASE_LOST) {
-          throw e;
-        }
+      Calls.Action<IOException> write = () -> writeFile(source, stat, place, keep);
+      if (!Calls.attempt(write, ErrorCode.CONFLICT, ErrorCode.LEASE_LOST)) {
         // Disks failed or the lease expired. Nothing was published, so the file is read again.
-        writeFile(source, stat, place, keep);
+        write.run();
       }
     } else {
       try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ)) {

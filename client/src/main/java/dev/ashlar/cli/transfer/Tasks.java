@@ -2,6 +2,7 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.Program;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.FileSystemException;
@@ -103,8 +104,8 @@ public final class Tasks {
     return switch (e) {
       case AshlarException a ->
           switch (a.code()) {
-            case UNAVAILABLE, TIMEOUT, NO_SPACE, UNSUPPORTED_VERSION, SESSION_EXPIRED -> true;
-            default -> false;
+            case NO_SPACE, UNSUPPORTED_VERSION, SESSION_EXPIRED -> true;
+            default -> Retry.isOutage(a);
           };
       case FileSystemException f -> isFull(f.getReason());
       case IOException i -> isFull(i.getMessage());

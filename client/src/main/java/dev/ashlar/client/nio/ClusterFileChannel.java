@@ -8,6 +8,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -52,11 +53,11 @@ final class ClusterFileChannel extends FileChannel {
   }
 
   /** Runs a call. An interrupt closes the channel, as the contract of channels demands. */
-  <T> T io(Errors.Call<T> call) throws IOException {
+  <T> T io(Calls.Call<T, IOException> call) throws IOException {
     check();
     closeIfInterrupted();
     try {
-      return call.call();
+      return call.run();
     } catch (AshlarException e) {
       closeIfInterrupted();
       throw isOpen() ? Errors.translate(path, e) : new AsynchronousCloseException();
@@ -199,11 +200,7 @@ final class ClusterFileChannel extends FileChannel {
 
   @Override
   public void force(boolean metaData) throws IOException {
-    var _ =
-        io(() -> {
-          file.force();
-          return true;
-        });
+    var _ = io(Calls.asCall(file::force));
   }
 
   @Override

@@ -1,6 +1,7 @@
 package dev.ashlar.client.nio;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -8,34 +9,21 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
 
 /** Translates the library's errors into the JDK's exceptions, with the original as the cause. */
 final class Errors {
-  interface Call<T extends @Nullable Object> {
-    T call() throws IOException;
-  }
-
-  interface Action {
-    void run() throws IOException;
-  }
-
   private Errors() {}
 
-  static <T> T call(Path path, Call<T> call) throws IOException {
+  static <T> T call(Path path, Calls.Call<T, IOException> call) throws IOException {
     try {
-      return call.call();
+      return call.run();
     } catch (AshlarException e) {
       throw translate(path, e);
     }
   }
 
-  static void run(Path path, Action action) throws IOException {
-    try {
-      action.run();
-    } catch (AshlarException e) {
-      throw translate(path, e);
-    }
+  static void run(Path path, Calls.Action<IOException> action) throws IOException {
+    call(path, Calls.asCall(action));
   }
 
   static IOException translate(Path path, AshlarException cause) {

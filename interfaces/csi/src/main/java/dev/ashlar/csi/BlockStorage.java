@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.Volumes;
@@ -14,7 +15,6 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -22,8 +22,7 @@ import org.jspecify.annotations.Nullable;
 /** Block volumes. */
 @NullMarked
 record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
-  private static final int DETACH_POLLS = 20;
-  private static final long POLL_NS = 200_000_000;
+  private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
 
   BlockStorage(AshlarFileSystem fs) {
     this(fs, new Volumes(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
@@ -83,15 +82,13 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   @Override
   public void requireDeletable(Id volume) throws AshlarException {
     VolumeInfo info = info(volume).orElse(null);
-    for (int polls = 0;
-        info != null && (!info.clients().isEmpty() || info.servedBy() != null);
-        polls++) {
-      if (!info.clients().isEmpty() || polls == DETACH_POLLS) {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, DETACH_WAIT);
+    while (info != null && (!info.clients().isEmpty() || info.servedBy() != null)) {
+      if (!info.clients().isEmpty() || !deadline.pause()) {
         String user =
             info.clients().isEmpty() ? info.servedBy() : info.clients().getFirst().gateway();
         throw new AshlarException(ErrorCode.LEASE_LOST, volume + " is still attached to " + user);
       }
-      LockSupport.parkNanos(POLL_NS);
       info = info(volume).orElse(null);
     }
   }

@@ -3,6 +3,7 @@ package dev.ashlar.csi;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -23,25 +24,15 @@ record Records(AshlarFileSystem fs, String table) {
   }
 
   static Optional<Attr> find(AshlarFileSystem fs, String path) throws AshlarException {
-    try {
-      return Optional.of(fs.resolve(path, false).attr());
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+    return Optional.ofNullable(
+        Calls.orNull(() -> fs.resolve(path, false).attr(), ErrorCode.NOT_FOUND));
   }
 
   Optional<String> get(String key) throws AshlarException {
-    try {
-      return Optional.of(fs.readlink(fs.resolve(directory() + "/" + key, false).attr().inode()));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+    String path = directory() + "/" + key;
+    return Optional.ofNullable(
+        Calls.orNull(
+            () -> fs.readlink(fs.resolve(path, false).attr().inode()), ErrorCode.NOT_FOUND));
   }
 
   /** Returns the value that the record has now. */

@@ -5,6 +5,8 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -14,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.hadoop.HadoopIllegalArgumentException;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
@@ -29,7 +30,6 @@ final class Content implements Closeable {
   private static final int MAX_ATTEMPTS = 20;
 
   private static final Duration LEASE_WAIT = Duration.ofSeconds(2);
-  private static final Duration LEASE_POLL = Duration.ofMillis(50);
 
   private final AshlarFileSystem fs;
   private final Names names;
@@ -99,17 +99,8 @@ final class Content implements Closeable {
 
   /** A mount releases its lease only after close(2) has returned. */
   private FileHandle awaitLease(long inode) throws AshlarException {
-    long deadline = System.nanoTime() + LEASE_WAIT.toNanos();
-    while (true) {
-      try {
-        return fs.open(inode, OpenMode.WRITE);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.LEASE_LOST || System.nanoTime() - deadline > 0) {
-          throw e;
-        }
-        LockSupport.parkNanos(LEASE_POLL.toNanos());
-      }
-    }
+    return new Retry(RealWorld.INSTANCE, LEASE_WAIT, e -> e.code() == ErrorCode.LEASE_LOST)
+        .call(() -> fs.open(inode, OpenMode.WRITE));
   }
 
   void recoverLease(Path path) throws IOException {

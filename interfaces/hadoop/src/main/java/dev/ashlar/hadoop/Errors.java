@@ -1,6 +1,7 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import org.apache.hadoop.fs.ClusterStorageCapacityExceededException;
@@ -14,19 +15,9 @@ import org.jspecify.annotations.NullMarked;
 /** Turns the errors of a cluster into the exceptions that Hadoop's callers expect. */
 @NullMarked
 final class Errors {
-  @FunctionalInterface
-  interface Query<T> {
-    T run() throws IOException;
-  }
-
-  @FunctionalInterface
-  interface Action {
-    void run() throws IOException;
-  }
-
   private Errors() {}
 
-  static <T> T get(Path path, Query<T> query) throws IOException {
+  static <T> T get(Path path, Calls.Call<T, IOException> query) throws IOException {
     try {
       return query.run();
     } catch (AshlarException e) {
@@ -34,12 +25,8 @@ final class Errors {
     }
   }
 
-  static void run(Path path, Action action) throws IOException {
-    try {
-      action.run();
-    } catch (AshlarException e) {
-      throw translate(path, e);
-    }
+  static void run(Path path, Calls.Action<IOException> action) throws IOException {
+    get(path, Calls.asCall(action));
   }
 
   static IOException translate(Path path, AshlarException e) {

@@ -7,6 +7,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.Credentials;
@@ -90,7 +91,11 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     }
   }
 
-  private record Client(URI uri, AshlarFileSystem fs, Names names, Content content) {}
+  private record Client(URI uri, AshlarFileSystem fs, Names names, Content content) {
+    long inode(Path path) throws IOException {
+      return names.attr(path).inode();
+    }
+  }
 
   /** An operation on a qualified path. */
   @FunctionalInterface
@@ -100,7 +105,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @FunctionalInterface
   private interface Change {
-    void run(AshlarFileSystem fs, long inode) throws IOException;
+    void run(Client client, Path path) throws IOException;
   }
 
   private final boolean forFileContext;
@@ -166,13 +171,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   }
 
   private void change(Path path, Change change) throws IOException {
-    var _ =
-        write(
-            path,
-            (c, p) -> {
-              change.run(c.fs, c.names.attr(p).inode());
-              return true;
-            });
+    var _ = write(path, (c, p) -> Calls.asCall(() -> change.run(c, p)).run());
   }
 
   @Override
@@ -301,33 +300,21 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public boolean truncate(Path path, long size) throws IOException {
-    return write(
-        path,
-        (c, p) -> {
-          c.content.truncate(p, size);
-          return true;
-        });
+    change(path, (c, p) -> c.content.truncate(p, size));
+    return true;
   }
 
   @Override
   public void concat(Path target, Path[] sources) throws IOException {
-    var _ =
-        write(
-            target,
-            (c, p) -> {
-              c.content.concat(p, Stream.of(sources).map(this::makeQualified).toList());
-              return true;
-            });
+    change(
+        target,
+        (c, p) -> c.content.concat(p, Stream.of(sources).map(this::makeQualified).toList()));
   }
 
   @Override
   public boolean recoverLease(Path path) throws IOException {
-    return write(
-        path,
-        (c, p) -> {
-          c.content.recoverLease(p);
-          return true;
-        });
+    change(path, (c, p) -> c.content.recoverLease(p));
+    return true;
   }
 
   @Override
@@ -363,13 +350,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   }
 
   void renameExactly(Path source, Path target, boolean overwrite) throws IOException {
-    var _ =
-        write(
-            source,
-            (c, p) -> {
-              c.names.renameExactly(p, makeQualified(target), overwrite);
-              return true;
-            });
+    change(source, (c, p) -> c.names.renameExactly(p, makeQualified(target), overwrite));
   }
 
   @Override
@@ -398,7 +379,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     return read(
         path,
         (c, p) -> {
-          long inode = c.names.attr(p).inode();
+          long inode = c.inode(p);
           TreeReply.TreeUsage usage = c.fs.quotas().usage(inode, true);
           TreeReply.Totals totals = usage.totals();
           if (totals == null) {
@@ -433,18 +414,18 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   @Override
   public Path createSnapshot(Path path, @Nullable String name) throws IOException {
     String chosen = name == null ? "s" + System.currentTimeMillis() : name;
-    change(path, (fs, inode) -> fs.snapshots().create(inode, chosen));
+    change(path, (c, p) -> c.fs.snapshots().create(c.inode(p), chosen));
     return new Path(makeQualified(path), SnapshotIds.DIRECTORY + "/" + chosen);
   }
 
   @Override
   public void deleteSnapshot(Path path, String name) throws IOException {
-    change(path, (fs, inode) -> fs.snapshots().delete(inode, name));
+    change(path, (c, p) -> c.fs.snapshots().delete(c.inode(p), name));
   }
 
   @Override
   public void setPermission(Path path, FsPermission permission) throws IOException {
-    change(path, (fs, inode) -> fs.setattr(inode, AttrChange.NONE.mode(permission.toShort())));
+    change(path, (c, p) -> c.fs.setattr(c.inode(p), AttrChange.NONE.mode(permission.toShort())));
   }
 
   @Override
@@ -453,7 +434,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     AttrChange owner =
         user == null ? AttrChange.NONE : AttrChange.NONE.uid(Accounts.USERS.id(user));
     AttrChange both = group == null ? owner : owner.gid(Accounts.GROUPS.id(group));
-    change(path, (fs, inode) -> fs.setattr(inode, both));
+    change(path, (c, p) -> c.fs.setattr(c.inode(p), both));
   }
 
   @Override
@@ -466,7 +447,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
         accessedMs == -1
             ? modified
             : modified.accessedNs(TimeUnit.MILLISECONDS.toNanos(accessedMs));
-    change(path, (fs, inode) -> fs.setattr(inode, both));
+    change(path, (c, p) -> c.fs.setattr(c.inode(p), both));
   }
 
   @Override
@@ -474,9 +455,9 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
       throws IOException {
     change(
         path,
-        (fs, inode) ->
-            fs.setxattr(
-                inode,
+        (c, p) ->
+            c.fs.setxattr(
+                c.inode(p),
                 name,
                 value == null ? new byte[0] : value,
                 !flags.contains(XAttrSetFlag.REPLACE),
@@ -485,12 +466,12 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public byte[] getXAttr(Path path, String name) throws IOException {
-    return read(path, (c, p) -> c.fs.getxattr(c.names.attr(p).inode(), name));
+    return read(path, (c, p) -> c.fs.getxattr(c.inode(p), name));
   }
 
   @Override
   public List<String> listXAttrs(Path path) throws IOException {
-    return read(path, (c, p) -> c.fs.listxattrs(c.names.attr(p).inode()));
+    return read(path, (c, p) -> c.fs.listxattrs(c.inode(p)));
   }
 
   @Override
@@ -509,7 +490,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public void removeXAttr(Path path, String name) throws IOException {
-    change(path, (fs, inode) -> fs.removexattr(inode, name));
+    change(path, (c, p) -> c.fs.removexattr(c.inode(p), name));
   }
 
   @Override

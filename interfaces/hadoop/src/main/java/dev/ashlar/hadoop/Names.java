@@ -5,6 +5,7 @@ import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -49,14 +50,8 @@ final class Names {
   }
 
   private MasterReply.@Nullable Resolved find(Path path, boolean follow) throws AshlarException {
-    try {
-      return fs.resolve(text(path), follow);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
-        throw e;
-      }
-      return null;
-    }
+    return Calls.orNull(
+        () -> fs.resolve(text(path), follow), ErrorCode.NOT_FOUND, ErrorCode.NOT_DIRECTORY);
   }
 
   private MasterReply.Resolved existing(Path path, boolean follow) throws IOException {

@@ -12,6 +12,9 @@ import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -57,7 +60,11 @@ public final class AshlarMount implements Closeable {
     Inodes inodes =
         new Inodes(root, posix, cacheNames ? Inodes.TTL : Duration.ZERO, new LastAttributes());
     HandleTable handles = new HandleTable();
-    OutageRetry retry = new OutageRetry(timeout);
+    // The library gives up on chunk servers within seconds, but waits for the masters itself. The
+    // margin keeps that wait from being repeated. A call that timed out may have taken effect.
+    Retry retry =
+        new Retry(
+            RealWorld.INSTANCE, timeout.minusMillis(Deadline.MAX_PAUSE_MS), Retry::lacksServers);
     MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
     RetriedCalls retried = new RetriedCalls(posix);
     MountXattrs xattrs = new MountXattrs(posix, inodes, handles, new AclExpiry(device), acls);

@@ -5,22 +5,13 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Maps the library's errors to errno values. */
 final class ErrorNumbers {
-  /** A call of the library. */
-  interface LibraryCall<T extends @Nullable Object> {
-    T run() throws AshlarException;
-  }
-
-  /** A call of the library without a result. */
-  interface Action {
-    void run() throws AshlarException;
-  }
-
   private ErrorNumbers() {}
 
   static int of(IOException failure) {
@@ -49,36 +40,28 @@ final class ErrorNumbers {
   }
 
   /** Reports a deleted inode as ESTALE, which makes the kernel resolve the path again. */
-  static <T> T onInode(LibraryCall<T> call) throws AshlarException {
+  static <T> T onInode(Calls.Call<T, AshlarException> call) throws AshlarException {
     return mapping(ErrorCode.NOT_FOUND, Errno.ESTALE, call);
   }
 
   /** The result of a call, or a substitute if its inode no longer exists. */
-  static <T extends @Nullable Object> T unlessRemoved(LibraryCall<T> call, Supplier<T> substitute)
-      throws AshlarException {
-    try {
-      return call.run();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return substitute.get();
-    }
+  static <T extends @Nullable Object> T unlessRemoved(
+      Calls.Call<T, AshlarException> call, Supplier<T> substitute) throws AshlarException {
+    return Calls.recover(call, substitute::get, ErrorCode.NOT_FOUND);
   }
 
-  static <T> T mapping(ErrorCode code, int errno, LibraryCall<T> call) throws AshlarException {
-    try {
-      return call.run();
-    } catch (AshlarException e) {
-      if (e.code() == code) {
-        throw new Errno(errno, code.name());
-      }
-      throw e;
-    }
+  static <T> T mapping(ErrorCode code, int errno, Calls.Call<T, AshlarException> call)
+      throws AshlarException {
+    return Calls.recover(
+        call,
+        () -> {
+          throw new Errno(errno, code.name());
+        },
+        code);
   }
 
   /** Programs know only ENOSPC and EIO as signs that their data is not durable. */
-  static void syncing(Action action) throws IOException {
+  static void syncing(Calls.Action<AshlarException> action) throws IOException {
     try {
       action.run();
     } catch (AshlarException e) {

@@ -11,6 +11,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -26,7 +28,7 @@ record MountAttributes(
     PosixFileSystem posix,
     Inodes inodes,
     HandleTable handles,
-    OutageRetry retry,
+    Retry retry,
     MountVolumes volumes)
     implements AttributeOperations {
   private static final Duration RECENT = Duration.ofMillis(100);
@@ -52,7 +54,7 @@ record MountAttributes(
   @Override
   public NodeInfo setattr(long node, Update update) throws IOException {
     return inodes.describe(
-        ErrorNumbers.onInode(() -> retry.run(() -> apply(inodes.inode(node), update))));
+        ErrorNumbers.onInode(() -> retry.call(() -> apply(inodes.inode(node), update))));
   }
 
   private Attr apply(long inode, Update update) throws AshlarException {
@@ -132,14 +134,11 @@ record MountAttributes(
   }
 
   private List<TreeReply.Quota> quotas(long inode) throws AshlarException {
-    try {
-      return fs.quotas().usage(inode, false).quotas();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {
-        throw e;
-      }
-      return List.of();
-    }
+    return Calls.orElse(
+        () -> fs.quotas().usage(inode, false).quotas(),
+        List.of(),
+        ErrorCode.NOT_FOUND,
+        ErrorCode.PERMISSION);
   }
 
   /** A quota shows as the size, unless less is free than it leaves. */

@@ -14,6 +14,8 @@ import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -30,7 +32,7 @@ record MountFiles(
     RetriedCalls retried,
     MountXattrs xattrs,
     KernelCache kernel,
-    OutageRetry retry,
+    Retry retry,
     MountVolumes volumes)
     implements FileOperations {
   private static final int O_ACCMODE = 3;
@@ -107,7 +109,7 @@ record MountFiles(
 
   @Override
   public int read(long handle, long offset, MemorySegment target) throws IOException {
-    return Math.max(0, retry.run(() -> handles.file(handle).read(offset, target.asByteBuffer())));
+    return Math.max(0, retry.call(() -> handles.file(handle).read(offset, target.asByteBuffer())));
   }
 
   @Override
@@ -130,9 +132,9 @@ record MountFiles(
             && (offset == file.attr().size()
                 || !ProcFs.writesWithoutAppend(FuseCaller.current().pid()));
     if (appends) {
-      start = retry.run(() -> file.append(bytes)) - source.byteSize();
+      start = retry.call(() -> file.append(bytes)) - source.byteSize();
     } else {
-      retry.run(() -> file.write(offset + bytes.position(), bytes));
+      retry.call(() -> file.write(offset + bytes.position(), bytes));
     }
     if (handle.bypassesCache()) {
       if ((flags & O_APPEND) != 0 && handles.count(file.inode()) > 1) {
@@ -153,7 +155,7 @@ record MountFiles(
       default -> throw new Errno(Errno.EOPNOTSUPP, "fallocate mode");
     }
     if ((mode & Libc.FALLOC_KEEP_SIZE) == 0) {
-      retry.run(() -> file.extend(offset + length));
+      retry.call(() -> file.extend(offset + length));
     }
   }
 
@@ -206,7 +208,7 @@ record MountFiles(
         ErrorCode.NOT_FOUND,
         Errno.EOPNOTSUPP,
         () ->
-            retry.run(() ->
+            retry.call(() ->
                 handles
                     .file(target)
                     .clonePrefixFrom(handles.file(source), sourceOffset, targetOffset, length)));
@@ -214,13 +216,13 @@ record MountFiles(
 
   @Override
   public void fsync(long handle) throws IOException {
-    retry.sync(handles.file(handle)::force);
+    sync(handles.file(handle)::force);
   }
 
   @Override
   public void flush(long handle) throws IOException {
     if (handles.get(handle).writable()) {
-      retry.sync(handles.file(handle)::flush);
+      sync(handles.file(handle)::flush);
     }
   }
 
@@ -231,10 +233,14 @@ record MountFiles(
     OpenFile file = handles.remove(handle);
     try {
       if (writable) {
-        retry.sync(file::flush);
+        sync(file::flush);
       }
     } finally {
       file.closeInBackground();
     }
+  }
+
+  private void sync(Calls.Action<AshlarException> action) throws IOException {
+    ErrorNumbers.syncing(() -> retry.run(action));
   }
 }

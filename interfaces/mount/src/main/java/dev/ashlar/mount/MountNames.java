@@ -9,6 +9,7 @@ import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
 
@@ -113,10 +114,7 @@ record MountNames(
       ErrorNumbers.mapping(
           ErrorCode.UNSUPPORTED_VERSION,
           Errno.EINVAL,
-          () -> {
-            posix.renameWithWhiteout(from, name, to, newName, noReplace, owner);
-            return true;
-          });
+          Calls.asCall(() -> posix.renameWithWhiteout(from, name, to, newName, noReplace, owner)));
     }
     handles.attributesChanged();
     volumes.named(to, newName);

@@ -9,6 +9,7 @@ import dev.ashlar.mount.fuse.XattrOperations;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.io.IOException;
@@ -89,10 +90,9 @@ record MountXattrs(
         ErrorCode.TOO_LARGE,
         Errno.E2BIG,
         () ->
-            ErrorNumbers.onInode(() -> {
-              posix.xattrs().set(inode, checked(name), value, create, replace);
-              return true;
-            }));
+            ErrorNumbers.onInode(
+                Calls.asCall(
+                    () -> posix.xattrs().set(inode, checked(name), value, create, replace))));
     handles.attributesChanged();
     if (name.equals(Acl.ACCESS) && FuseCaller.current().uid() != 0) { // like a chmod
       Attr attr = posix.getattr(inode);
@@ -114,10 +114,8 @@ record MountXattrs(
   @Override
   public void remove(long node, String name) throws IOException {
     try {
-      ErrorNumbers.onInode(() -> {
-        posix.xattrs().remove(inodes.inode(node), checked(name));
-        return true;
-      });
+      ErrorNumbers.onInode(
+          Calls.asCall(() -> posix.xattrs().remove(inodes.inode(node), checked(name))));
       handles.attributesChanged();
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NO_ATTRIBUTE || !Acl.isAttribute(name)) {

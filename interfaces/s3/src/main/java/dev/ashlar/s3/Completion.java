@@ -1,8 +1,8 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.FileRange;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -83,14 +83,8 @@ record Completion(Storage storage) {
   /** If a part was deleted or replaced meanwhile, the second attempt finds out why. */
   private Digest assembleOrExplain(Request request, NavigableMap<Integer, XmlElement> listed)
       throws IOException {
-    try {
-      return assemble(request, listed);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.VERSION_GONE) {
-        throw e;
-      }
-      return assemble(request, listed);
-    }
+    return Calls.recover(
+        () -> assemble(request, listed), () -> assemble(request, listed), ErrorCode.VERSION_GONE);
   }
 
   private Digest assemble(Request request, NavigableMap<Integer, XmlElement> listed)

@@ -4,6 +4,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
@@ -237,8 +238,7 @@ record Uploads(Storage storage) {
     try {
       discard(area, prefix);
     } catch (IOException | RuntimeException e) {
-      if (e instanceof AshlarException known
-          && (known.code() == ErrorCode.UNAVAILABLE || known.code() == ErrorCode.TIMEOUT)) {
+      if (e instanceof AshlarException known && Retry.isOutage(known)) {
         throw known;
       }
       if (failures.size() < MonitorRequest.ReportJob.MAX_FAILURES) {

@@ -2,6 +2,8 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Damage;
 import dev.ashlar.volume.engine.Volume;
@@ -27,11 +29,6 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   /** The parts that only a writable volume has. */
   record Writing(LeasedLog log, Maintenance maintenance) {}
-
-  @FunctionalInterface
-  private interface Action {
-    void run() throws AshlarException;
-  }
 
   AttachedVolume(
       Volume volume, World world, Duration ioTimeout, Runnable release, @Nullable Writing writing) {
@@ -114,22 +111,18 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     change(() -> volume.skipLogTo(offset));
   }
 
-  private void change(Action action) throws AshlarException {
+  private void change(Calls.Action<AshlarException> action) throws AshlarException {
     if (writing != null) {
       writing.maintenance.noteWrite();
     }
     retry(action);
   }
 
-  private void retry(Action action) throws AshlarException {
-    var _ =
-        retryQuery(() -> {
-          action.run();
-          return true;
-        });
+  private void retry(Calls.Action<AshlarException> action) throws AshlarException {
+    var _ = retryQuery(Calls.asCall(action));
   }
 
-  private <T> T retryQuery(Retry.Attempt<T> query) throws AshlarException {
+  private <T> T retryQuery(Calls.Call<T, AshlarException> query) throws AshlarException {
     return new Retry(world, ioTimeout)
         .call(() -> {
           checkLease();

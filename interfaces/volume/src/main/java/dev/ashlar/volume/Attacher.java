@@ -5,6 +5,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -94,7 +97,7 @@ final class Attacher {
   }
 
   private LeasedLog await(
-      VolumeName name, Duration wait, Retry.Attempt<Optional<LeasedLog>> attempt)
+      VolumeName name, Duration wait, Calls.Call<Optional<LeasedLog>, AshlarException> attempt)
       throws AshlarException {
     Deadline deadline = new Deadline(world, wait);
     do {
@@ -109,14 +112,8 @@ final class Attacher {
   /** Takes the lease of a volume unless another writer holds it. */
   Optional<LeasedLog> tryLease(VolumeName name) throws AshlarException {
     long inode = catalog.get(name).inode();
-    try {
-      return tryLease(name, inode);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty(); // a rollback was faster
-    }
+    // A rollback may be faster.
+    return Calls.orElse(() -> tryLease(name, inode), Optional.empty(), ErrorCode.NOT_FOUND);
   }
 
   /** The same for one log, which fails with NOT_FOUND once it has been removed or replaced. */
@@ -130,27 +127,17 @@ final class Attacher {
         return Optional.empty();
       }
     }
-    try {
-      return Optional.of(leaseNew(name, inode));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.LEASE_LOST) {
-        throw e;
-      }
-      return Optional.empty(); // another writer was faster
-    }
+    // Another writer may be faster.
+    return Optional.ofNullable(Calls.orNull(() -> leaseNew(name, inode), ErrorCode.LEASE_LOST));
   }
 
   /** Returns false if the token has changed, or if the cluster is too old to break leases. */
   private boolean tryBreak(long inode, WriterToken holder) throws AshlarException {
-    try {
-      fs.breakLease(inode, Catalog.WRITER, holder.toString().getBytes(StandardCharsets.UTF_8));
-      return true;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-      return false;
-    }
+    byte[] token = holder.toString().getBytes(StandardCharsets.UTF_8);
+    return Calls.attempt(
+        () -> fs.breakLease(inode, Catalog.WRITER, token),
+        ErrorCode.CONFLICT,
+        ErrorCode.UNSUPPORTED_VERSION);
   }
 
   /** Fences the writer of a volume, alive or not, and disconnects the clients that may write. */

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -89,12 +90,10 @@ final class Catalog {
         name.isSnapshot()
             ? List.of(DIRECTORY + snapshot, snapshot + DIRECTORY)
             : List.<String>of()) {
-      try {
-        found = found.isPresent() ? found : resolve(directory + "/" + name.volume());
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.PERMISSION) {
-          throw e;
-        }
+      if (found.isEmpty()) {
+        found =
+            Calls.orElse(
+                () -> resolve(directory + "/" + name.volume()), found, ErrorCode.PERMISSION);
       }
     }
     return found;

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -58,12 +59,7 @@ final class FollowingVolume {
   }
 
   /** The result or failure of a query, which counts only if its generation is still current. */
-  private record Answer<T>(Outcome<T> outcome, long generation) {}
-
-  @FunctionalInterface
-  private interface Outcome<T> {
-    T get() throws AshlarException;
-  }
+  private record Answer<T>(Calls.Call<T, AshlarException> outcome, long generation) {}
 
   private record View(Volume volume, MovingLog log) {}
 
@@ -115,12 +111,12 @@ final class FollowingVolume {
       if (early != null
           && lastRefresh > refreshesBeforeQuery
           && generation.get() == early.generation) {
-        return early.outcome.get();
+        return early.outcome.run();
       }
       View current = refreshAndLock(refreshesBeforeQuery);
       try {
         return early != null && generation.get() == early.generation
-            ? early.outcome.get()
+            ? early.outcome.run()
             : query.run(current.volume);
       } finally {
         viewLock.readLock().unlock();

@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.log.Footer;
 import java.time.Duration;

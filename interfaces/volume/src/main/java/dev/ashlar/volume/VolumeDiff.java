@@ -1,6 +1,8 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangedRanges;
 import dev.ashlar.volume.engine.MapComparison;
@@ -67,7 +69,7 @@ public final class VolumeDiff implements AutoCloseable {
     return limit;
   }
 
-  private <T> T retry(Retry.Attempt<T> attempt) throws AshlarException {
+  private <T> T retry(Calls.Call<T, AshlarException> attempt) throws AshlarException {
     return new Retry(catalog.world, ioTimeout).call(attempt);
   }
 

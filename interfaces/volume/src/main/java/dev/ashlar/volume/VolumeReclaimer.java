@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;

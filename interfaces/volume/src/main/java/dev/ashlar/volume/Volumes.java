@@ -8,6 +8,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -239,14 +241,11 @@ public final class Volumes {
             ? new Attacher(catalog, WriterToken.CLEANER, ioTimeout)
             : attacher;
     Optional<LeasedLog> log = own.tryLease(name);
-    try {
-      if (log.isPresent()) {
-        own.serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false).close();
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.LEASE_LOST) { // the client's gateway took over, and applies it
-        throw e;
-      }
+    if (log.isPresent()) {
+      // If the client's gateway takes over, it applies the request.
+      Calls.attempt(
+          () -> own.serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false).close(),
+          ErrorCode.LEASE_LOST);
     }
   }
 

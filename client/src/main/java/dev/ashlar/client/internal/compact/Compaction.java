@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
@@ -48,10 +49,6 @@ public final class Compaction {
     ChunkCandidates list(long after, int limit) throws AshlarException;
 
     void evacuate(List<ChunkCandidate> batch) throws AshlarException;
-  }
-
-  private interface Step {
-    void run() throws AshlarException;
   }
 
   private interface BatchStep<T> {
@@ -111,7 +108,7 @@ public final class Compaction {
     return round(() -> compactChunks(chunks, proceed));
   }
 
-  private int round(Step steps) throws AshlarException {
+  private int round(Calls.Action<AshlarException> steps) throws AshlarException {
     compacted = 0;
     failure = null;
     unwritable.clear();

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
@@ -215,15 +216,9 @@ final class Relocator {
   /** The referenced ranges of a chunk, or null if it no longer exists. */
   static ExtentReply.@Nullable LiveRanges liveRanges(MasterClient masters, long group, long chunk)
       throws AshlarException {
-    try {
-      return masters.query(
-          new ExtentRequest.GetLiveRanges(group, chunk), ExtentReply.LiveRanges.class);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND) {
-        return null;
-      }
-      throw e;
-    }
+    var query = new ExtentRequest.GetLiveRanges(group, chunk);
+    return Calls.orNull(
+        () -> masters.query(query, ExtentReply.LiveRanges.class), ErrorCode.NOT_FOUND);
   }
 
   /** The content of one new chunk. A source that is deleted meanwhile becomes unused padding. */

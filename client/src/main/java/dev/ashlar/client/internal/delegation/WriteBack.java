@@ -13,6 +13,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -360,11 +361,8 @@ public final class WriteBack {
     sync(false, () -> losses.report(inode));
   }
 
-  private interface LossReport {
-    void run() throws AshlarException;
-  }
-
-  private void sync(boolean openFiles, LossReport report) throws AshlarException {
+  private void sync(boolean openFiles, Calls.Action<AshlarException> report)
+      throws AshlarException {
     if (!enabled) {
       return;
     }

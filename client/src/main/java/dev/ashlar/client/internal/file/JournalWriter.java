@@ -9,6 +9,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.JournalCommand;
@@ -106,7 +107,7 @@ final class JournalWriter {
         return true;
       }
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT) {
+      if (Retry.isOutage(e)) {
         throw e; // a commit would wait for the masters a second time
       }
       LOG.debug("File {} gets no journal: {}", lease.inode(), e.getMessage());

@@ -8,6 +8,7 @@ import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
@@ -53,10 +54,6 @@ final class Appender implements PutWriter {
   private int @Nullable [][] tailCrcs;
 
   private @Nullable Throwable failure;
-
-  private interface Step {
-    void run() throws AshlarException;
-  }
 
   Appender(ClientServices services, String name, Lease lease, Attr attr) throws AshlarException {
     this.services = services;
@@ -196,7 +193,7 @@ final class Appender implements PutWriter {
     attr = services.masters().submit(command, MasterReply.AttrReply.class).attr();
   }
 
-  private void run(Step step) throws AshlarException {
+  private void run(Calls.Action<AshlarException> step) throws AshlarException {
     if (failure != null) {
       throw PutWriter.failedBefore(name, failure);
     }

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.level1;
 
 import dev.ashlar.client.internal.compact.ChunkPlan;
 import dev.ashlar.client.internal.compact.Compaction;
+import dev.ashlar.client.internal.read.ExtentCache;
 import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -84,7 +85,7 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
   /** Reads the files of one pack, except those that are deleted meanwhile. */
   private void read(long pack, List<ByteBuffer> contents, List<Command.PackedMove> moves)
       throws AshlarException {
-    StripedReader.Pages pages =
+    ExtentCache.Fetcher pages =
         (_, _) ->
             ExtentPage.of(
                 FixedChunkReads.extents(

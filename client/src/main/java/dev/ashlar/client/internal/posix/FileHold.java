@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
@@ -122,13 +123,9 @@ final class FileHold {
    */
   void release(long epoch) throws AshlarException {
     usedEpoch = Math.max(usedEpoch, epoch);
-    try {
-      services.masters().submit(new Command.ReleaseLease(inode, epoch), MasterReply.Done.class);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.LEASE_LOST) {
-        throw e;
-      }
-    }
+    Command release = new Command.ReleaseLease(inode, epoch);
+    Calls.attempt(
+        () -> services.masters().submit(release, MasterReply.Done.class), ErrorCode.LEASE_LOST);
   }
 
   /** Ends the hold and its write lease soon, without waiting. */

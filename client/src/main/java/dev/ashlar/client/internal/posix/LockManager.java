@@ -6,6 +6,8 @@ import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -174,9 +176,9 @@ public final class LockManager {
         if (e.code() == ErrorCode.LEASE_LOST) {
           throw e; // the writes are gone already
         }
-        boolean outage = e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.UNAVAILABLE;
+
         boolean closed = lease.isClosed();
-        boolean dropped = (closed || !outage) && file.tryAbandon(e);
+        boolean dropped = (closed || !Retry.isOutage(e)) && file.tryAbandon(e);
         if (dropped || closed) {
           throw e;
         }
@@ -216,7 +218,8 @@ public final class LockManager {
     });
   }
 
-  private synchronized CompletableFuture<Boolean> enqueue(Owned owned, Detached.Job job) {
+  private synchronized CompletableFuture<Boolean> enqueue(
+      Owned owned, Calls.Action<AshlarException> job) {
     CompletableFuture<Boolean> previous = owned.last.exceptionally(_ -> false);
     owned.last =
         Detached.start(

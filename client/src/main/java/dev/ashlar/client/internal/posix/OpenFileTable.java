@@ -9,6 +9,7 @@ import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -143,14 +144,8 @@ public final class OpenFileTable {
           .masters()
           .query(new SecurityRequest.CheckAccess(file.inode(), rights), MasterReply.Done.class);
     } else if (!writable) {
-      try {
-        file.retain();
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.PERMISSION) {
-          throw e;
-        }
-        // A read-only cluster grants no holds. The read checks the permission itself.
-      }
+      // A read-only cluster grants no holds. The read checks the permission itself.
+      Calls.attempt(file::retain, ErrorCode.PERMISSION);
     }
   }
 

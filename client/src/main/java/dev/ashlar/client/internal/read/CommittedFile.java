@@ -53,7 +53,7 @@ public final class CommittedFile implements ReadableFile {
   /** Pins the last version of a deleted file. The caller has pinned an earlier one. */
   public static CommittedFile openDeleted(ClientServices services, Attr last)
       throws AshlarException {
-    StripedReader.Pages pages =
+    ExtentCache.Fetcher pages =
         (offset, limit) ->
             ExtentPage.pinned(services.masters(), last.inode(), last.version(), offset, limit);
     ExtentPage first =

@@ -1,6 +1,5 @@
 package dev.ashlar.client.internal.read;
 
-import dev.ashlar.client.internal.session.Backoff;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
@@ -8,6 +7,7 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Backoff;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import java.nio.ByteBuffer;
@@ -182,7 +182,7 @@ public final class ContentStream implements AutoCloseable {
     long deadline =
         world.nanoTime()
             + Math.min(RETRY_PERIOD.toNanos(), services.config().blockTimeout().toNanos());
-    Backoff backoff = new Backoff(world.random());
+    Backoff backoff = new Backoff(10, 1_000);
     boolean confirmed = false; // the source named the same chunk again after a failure
     while (true) {
       Segment head = window.getFirst();
@@ -210,7 +210,7 @@ public final class ContentStream implements AutoCloseable {
         } else if (world.nanoTime() - deadline > 0) {
           throw unreadable(failed, range);
         }
-        Waits.sleep(world, backoff.nextMs());
+        Waits.sleep(world, backoff.nextMs(world.random()));
       }
       releaseAll();
       Extent fresh = source.refresh(position).clip(position, limit);

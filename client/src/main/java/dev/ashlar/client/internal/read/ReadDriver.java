@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
@@ -202,9 +203,7 @@ final class ReadDriver implements AutoCloseable {
     if (reply != null) {
       services.readHealth().recordLatency(requests.getFirst().place().server(), answer.tookNs());
     }
-    boolean silent =
-        error != null
-            && (error.code() == ErrorCode.UNAVAILABLE || error.code() == ErrorCode.TIMEOUT);
+    boolean silent = error != null && Retry.isOutage(error);
     if (requests.size() == 1 || silent) {
       requests.forEach(request -> onOutcome(request, reply, error));
       return;

@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -30,7 +31,7 @@ public final class StripedReader implements AutoCloseable {
   private final String name;
   private final Attr attr;
   private final ExtentCache extents;
-  private final Pages pages;
+  private final ExtentCache.Fetcher pages;
   private final ExtentRequest.Pin pin;
   private final ReentrantLock sequential = new ReentrantLock();
   private final BufferPool.Evictable idleStream = this::tryDropStream;
@@ -42,13 +43,9 @@ public final class StripedReader implements AutoCloseable {
 
   private volatile boolean closed;
 
-  /** Fetches and pins a page of the version that is read. */
-  public interface Pages {
-    ExtentPage fetch(long offset, int limit) throws AshlarException;
-  }
-
   /** Reads the version of which {@code first} is the first page. {@code name} is for messages. */
-  public StripedReader(ClientServices services, String name, ExtentPage first, Pages pages) {
+  public StripedReader(
+      ClientServices services, String name, ExtentPage first, ExtentCache.Fetcher pages) {
     this.services = services;
     this.name = name;
     this.attr = Objects.requireNonNull(first.attr());
@@ -104,15 +101,10 @@ public final class StripedReader implements AutoCloseable {
   }
 
   private ExtentPage fetch(long offset, int limit) throws AshlarException {
-    try {
-      ExtentPage page = pages.fetch(offset, limit);
-      if (page.version() == attr.version()) {
-        return page;
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.VERSION_GONE) {
-        throw e;
-      }
+    ExtentPage page =
+        Calls.orNull(() -> pages.fetch(offset, limit), ErrorCode.NOT_FOUND, ErrorCode.VERSION_GONE);
+    if (page != null && page.version() == attr.version()) {
+      return page;
     }
     throw new AshlarException(
         ErrorCode.CONFLICT,

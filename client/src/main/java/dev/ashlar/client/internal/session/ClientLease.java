@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -233,7 +234,7 @@ public final class ClientLease implements AutoCloseable {
       return;
     }
     World world = services.world();
-    Detached.Job end =
+    Calls.Action<AshlarException> end =
         () ->
             services
                 .masters()

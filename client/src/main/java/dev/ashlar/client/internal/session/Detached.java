@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -11,16 +12,12 @@ import java.util.concurrent.TimeoutException;
 
 /** Work that runs to its end on another thread, even if its caller is interrupted or times out. */
 public final class Detached {
-  @FunctionalInterface
-  public interface Job {
-    void run() throws AshlarException;
-  }
-
   private static final long STEP_NS = 5_000_000_000L;
 
   private Detached() {}
 
-  public static CompletableFuture<Boolean> start(World world, String name, Job job) {
+  public static CompletableFuture<Boolean> start(
+      World world, String name, Calls.Action<AshlarException> job) {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     world.startLight(
         name,

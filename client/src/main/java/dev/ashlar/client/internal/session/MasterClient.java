@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Backoff;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -321,7 +322,7 @@ public final class MasterClient implements AutoCloseable {
     private long lastStepNs = startNs;
     private final Duration limit;
     private final boolean closing;
-    private final Backoff backoff = new Backoff(world.random());
+    private final Backoff backoff = new Backoff(10, 1_000);
 
     /** The attempts that a leader may have executed. An attempt at a follower has no effect. */
     private int sent;
@@ -481,7 +482,7 @@ public final class MasterClient implements AutoCloseable {
       if (Thread.currentThread().isInterrupted()) {
         throw outcomeUnknown ? deadlineExceeded(e) : e;
       }
-      long pauseMs = wait ? backoff.nextMs() : 0;
+      long pauseMs = wait ? backoff.nextMs(world.random()) : 0;
       if (remaining().toMillis() <= pauseMs) {
         throw deadlineExceeded(e);
       }

@@ -28,22 +28,14 @@ import org.slf4j.event.Level;
 public final class JobRunner {
   private static final Logger LOG = LoggerFactory.getLogger(JobRunner.class);
 
-  /**
-   * These usually pass, or follow from a state of the cluster that has a health code of its own.
-   */
-  private static final Set<ErrorCode> TEMPORARY =
+  /** These follow from a race, or from a state of the cluster that has a health code of its own. */
+  private static final Set<ErrorCode> EXPECTED =
       EnumSet.of(
-          ErrorCode.NOT_LEADER,
-          ErrorCode.RETRY,
-          ErrorCode.TIMEOUT,
-          ErrorCode.UNAVAILABLE,
           ErrorCode.PERMISSION,
           ErrorCode.NO_SPACE,
           ErrorCode.LEASE_LOST,
           ErrorCode.CONFLICT,
-          ErrorCode.VERSION_GONE,
-          ErrorCode.SESSION_EXPIRED,
-          ErrorCode.DATA_AWAY);
+          ErrorCode.VERSION_GONE);
 
   private static final Duration TEMPORARY_LIMIT = Duration.ofMinutes(2);
   private static final int MAX_MESSAGE_LENGTH = 1_000;
@@ -139,7 +131,7 @@ public final class JobRunner {
           boolean expected = e instanceof IOException;
           boolean temporary =
               e instanceof AshlarException known
-                  && TEMPORARY.contains(known.code())
+                  && (Retry.isTemporary(known) || EXPECTED.contains(known.code()))
                   && known.reason() != ErrorReason.READ_ONLY_SNAPSHOT;
           lastError =
               "The "

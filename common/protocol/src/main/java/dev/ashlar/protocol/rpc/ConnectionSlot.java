@@ -38,7 +38,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
   private final @Nullable Credentials credentials;
   private final EventLoopQueue<PendingRequest> outbox;
   private final QueueLimit limit;
-  private final Backoff backoff = new Backoff();
+  private final CircuitBreaker breaker = new CircuitBreaker();
   private final ArrayDeque<PendingRequest> queue = new ArrayDeque<>();
   private final DeadlineTimer deadlineTimer;
 
@@ -78,7 +78,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
 
   /** The error with which requests currently fail immediately, or null. */
   @Nullable AshlarException closedReason() {
-    return backoff.reason(System.nanoTime(), connecting);
+    return breaker.reason(System.nanoTime(), connecting);
   }
 
   void submit(PendingRequest request) {
@@ -263,7 +263,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     ClientConnection failed = connection;
     endConnecting();
     connection = null;
-    backoff.failed(error, System.nanoTime(), outOfTime);
+    breaker.failed(error, System.nanoTime(), outOfTime);
     if (failed != null) {
       failed.close(error);
     }
@@ -282,13 +282,13 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     if (created == connection && !closed) {
       endConnecting();
       ready = true;
-      backoff.connected();
+      breaker.connected();
       pump();
     }
   }
 
   void onAnswer() {
-    backoff.resetDelay();
+    breaker.resetDelay();
     if (!queue.isEmpty()) {
       pump();
     }
@@ -310,7 +310,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     }
     ready = false;
     connection = null;
-    backoff.failed(cause, System.nanoTime(), cause.code() == ErrorCode.TIMEOUT);
+    breaker.failed(cause, System.nanoTime(), cause.code() == ErrorCode.TIMEOUT);
     failQueue(
         new AshlarException(ErrorCode.UNAVAILABLE, String.valueOf(cause.getMessage()), cause));
   }

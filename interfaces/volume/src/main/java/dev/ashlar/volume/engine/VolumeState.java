@@ -3,6 +3,7 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
@@ -66,19 +67,7 @@ final class VolumeState {
             config.onBatchFull());
   }
 
-  /** Work to do under the lock. */
-  @FunctionalInterface
-  interface Locked<T> {
-    T run() throws AshlarException;
-  }
-
-  /** The same without a result. */
-  @FunctionalInterface
-  interface Change {
-    void run() throws AshlarException;
-  }
-
-  <T> T locked(Locked<T> action) throws AshlarException {
+  <T> T locked(Calls.Call<T, AshlarException> action) throws AshlarException {
     lock.lock();
     try {
       return action.run();
@@ -87,7 +76,7 @@ final class VolumeState {
     }
   }
 
-  void change(Change action) throws AshlarException {
+  void change(Calls.Action<AshlarException> action) throws AshlarException {
     lock.lock();
     try {
       action.run();

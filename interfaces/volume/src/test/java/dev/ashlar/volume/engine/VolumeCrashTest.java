@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.log.Footer;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -162,7 +163,7 @@ final class VolumeCrashTest {
       }
     }
 
-    private static void repeatUntilDone(VolumeState.Change operation) {
+    private static void repeatUntilDone(Calls.Action<AshlarException> operation) {
       while (true) {
         try {
           operation.run();

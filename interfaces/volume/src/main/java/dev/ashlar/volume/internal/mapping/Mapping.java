@@ -8,6 +8,7 @@ import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.VolumeIdentity;
 import java.io.IOException;
 import java.io.Reader;
@@ -212,7 +213,7 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     if (process == null || process.equals(ProcessHandle.current())) {
       return;
     }
-    Condition ended = () -> file.process().isEmpty();
+    Calls.Call<Boolean, IOException> ended = () -> file.process().isEmpty();
     if (grace.isPositive() && process.destroy() && await(ended, grace)) {
       return;
     }
@@ -222,17 +223,11 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     }
   }
 
-  /** A state of the machine that can only be polled. */
-  @FunctionalInterface
-  interface Condition {
-    boolean holds() throws IOException;
-  }
-
   /** Returns whether the condition came true in time. */
-  static boolean await(Condition condition, Duration limit)
+  static boolean await(Calls.Call<Boolean, IOException> condition, Duration limit)
       throws IOException, InterruptedException {
     long deadline = System.nanoTime() + limit.toNanos();
-    while (!condition.holds()) {
+    while (!condition.run()) {
       if (System.nanoTime() - deadline > 0) {
         return false;
       }

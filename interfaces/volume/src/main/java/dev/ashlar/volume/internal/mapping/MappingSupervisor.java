@@ -5,8 +5,8 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.LoopDriver;
 import dev.ashlar.mount.block.NbdDriver;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.OpenExport;
 import java.io.IOException;
@@ -28,15 +28,9 @@ final class MappingSupervisor {
   private static final Logger LOG = LoggerFactory.getLogger(MappingSupervisor.class);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
 
-  /** Reads the current identity of the volume from the cluster. */
-  @FunctionalInterface
-  interface IdentitySource {
-    String get() throws IOException;
-  }
-
   private final Mapping mapping;
   private final MappingGateway gateway;
-  private final IdentitySource identity;
+  private final Calls.Call<String, IOException> identity;
   private final Duration ioTimeout;
   private final NbdClient client;
   private final CountDownLatch ended = new CountDownLatch(1);
@@ -45,7 +39,10 @@ final class MappingSupervisor {
    * @param ioTimeout how long I/O waits for a gateway
    */
   MappingSupervisor(
-      Mapping mapping, MappingGateway gateway, IdentitySource identity, Duration ioTimeout) {
+      Mapping mapping,
+      MappingGateway gateway,
+      Calls.Call<String, IOException> identity,
+      Duration ioTimeout) {
     this.mapping = mapping;
     this.gateway = gateway;
     this.identity = identity;
@@ -150,14 +147,7 @@ final class MappingSupervisor {
   }
 
   private boolean hasSameVolume() throws IOException {
-    try {
-      return mapping.continuesAs(identity.get());
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.NOT_FOUND) {
-        return false;
-      }
-      throw e;
-    }
+    return Calls.orElse(() -> mapping.continuesAs(identity.run()), false, ErrorCode.NOT_FOUND);
   }
 
   /** Removes the mapping unless its device is in use. The process ends after this call. */

@@ -1,37 +1,37 @@
-package dev.ashlar.volume;
+package dev.ashlar.protocol.internal;
 
 import dev.ashlar.protocol.World;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 
 /** Paces the attempts of an operation that is repeated for a limited time. */
-final class Deadline {
-  private static final long MAX_PAUSE_NS = 250_000_000;
+public final class Deadline {
+  public static final long MAX_PAUSE_MS = 250;
 
   private final World world;
   private final long endNs;
-  private long pauseNs = 5_000_000;
+  private final Backoff backoff = new Backoff(5, MAX_PAUSE_MS);
 
-  Deadline(World world, Duration timeout) {
+  public Deadline(World world, Duration timeout) {
     this.world = world;
     endNs = world.nanoTime() + timeout.toNanos();
   }
 
-  boolean expired() {
+  public boolean expired() {
     return world.nanoTime() - endNs >= 0;
   }
 
   /** Waits before the next attempt. Returns false if there is to be none. */
-  boolean pause() {
+  public boolean pause() {
     if (expired()) {
       return false;
     }
     try {
-      world.sleep(pauseNs);
+      world.sleep(TimeUnit.MILLISECONDS.toNanos(backoff.nextMs()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;
     }
-    pauseNs = Math.min(2 * pauseNs, MAX_PAUSE_NS);
     return true;
   }
 }

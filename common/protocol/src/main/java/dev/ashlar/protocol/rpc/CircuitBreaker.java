@@ -1,6 +1,8 @@
 package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Backoff;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,12 +12,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Written by the connection's event loop, read by any thread.
  */
-final class Backoff {
-  private static final long FIRST_DELAY_NS = 100_000_000;
-  private static final long MAX_DELAY_NS = 1_000_000_000;
+final class CircuitBreaker {
 
   private volatile @Nullable Closed closed;
-  private long nextNs = FIRST_DELAY_NS;
+  private final Backoff backoff = new Backoff(100, 1_000);
 
   /**
    * A period in which requests fail immediately.
@@ -39,8 +39,7 @@ final class Backoff {
   }
 
   void failed(AshlarException reason, long nowNs, boolean outOfTime) {
-    closed = new Closed(reason, nowNs + nextNs, outOfTime);
-    nextNs = Math.min(MAX_DELAY_NS, 2 * nextNs);
+    closed = new Closed(reason, nowNs + TimeUnit.MILLISECONDS.toNanos(backoff.nextMs()), outOfTime);
   }
 
   /** Ends the backoff, because a connection is established. */
@@ -50,6 +49,6 @@ final class Backoff {
 
   /** Resets the delay, because the connection has delivered a reply. */
   void resetDelay() {
-    nextNs = FIRST_DELAY_NS;
+    backoff.reset();
   }
 }

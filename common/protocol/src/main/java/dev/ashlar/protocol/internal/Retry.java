@@ -1,0 +1,51 @@
+package dev.ashlar.protocol.internal;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import java.time.Duration;
+import java.util.function.Predicate;
+
+/** Repeats a call while its failure is {@code retryable}, and defines the classes of failures. */
+public record Retry(World world, Duration timeout, Predicate<AshlarException> retryable) {
+  /** Retries every temporary failure, so the calls must be idempotent. */
+  public Retry(World world, Duration timeout) {
+    this(world, timeout, Retry::isTemporary);
+  }
+
+  /** Whether the failure usually ends without any action by the caller. */
+  public static boolean isTemporary(AshlarException e) {
+    return switch (e.code()) {
+      case RETRY, NOT_LEADER, SESSION_EXPIRED -> true;
+      default -> isOutage(e) || lacksServers(e);
+    };
+  }
+
+  /** Whether the cluster did not answer, so that any other request would probably fail too. */
+  public static boolean isOutage(AshlarException e) {
+    return e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.TIMEOUT;
+  }
+
+  /** Whether too few servers were reachable. Unlike after a timeout, the call had no effect. */
+  public static boolean lacksServers(AshlarException e) {
+    return e.code() == ErrorCode.UNAVAILABLE || e.code() == ErrorCode.DATA_AWAY;
+  }
+
+  /** Throws the last failure after the timeout or an interrupt. */
+  public <T> T call(Calls.Call<T, AshlarException> attempt) throws AshlarException {
+    Deadline deadline = new Deadline(world, timeout);
+    while (true) {
+      try {
+        return attempt.run();
+      } catch (AshlarException e) {
+        if (!retryable.test(e) || !deadline.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  public void run(Calls.Action<AshlarException> attempt) throws AshlarException {
+    var _ = call(Calls.asCall(attempt));
+  }
+}
