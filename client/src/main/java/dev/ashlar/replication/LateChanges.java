@@ -3,6 +3,7 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
@@ -63,7 +64,7 @@ enum LateChanges {
               MasterReply.Entry added =
                   entry.after() == null ? null : new MasterReply.Entry(entry.name(), entry.after());
               if (added != null && each.visit(0, "/", added)) {
-                Subtrees.walk(fs, 0, "/", added, each);
+                Subtrees.walk(Subtrees.committed(fs), 0, "/", added, each);
               }
             });
     return after(Duration.ofNanos(newestNs.get() - stoppedNs));

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -6,8 +6,8 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
-import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -90,28 +90,19 @@ public final class SnapshotDiff {
   private void walk(String topPath, MasterReply.Entry top, Kind kind, Locator other)
       throws IOException {
     Subtrees.Visitor each =
-        new Subtrees.Visitor() {
-          @Override
-          public void page(List<MasterReply.Entry> entries) throws IOException {
-            other.prefetch(entries);
+        (_, path, entry) -> {
+          Attr attr = entry.attr();
+          TreeReply.Located there = other.take(attr);
+          if (there == null
+              || !(attr.isDirectory() || (attr.links() == 1 && there.attr().links() == 1))) {
+            visitor.visit(new Item(kind, path, null, NodeType.of(attr)));
+          } else if (kind == Kind.ADDED) {
+            visitor.visit(new Item(Kind.RENAMED, path, there.path(), NodeType.of(attr)));
           }
-
-          @Override
-          public boolean visit(long parent, String path, MasterReply.Entry entry)
-              throws IOException {
-            Attr attr = entry.attr();
-            TreeReply.Located there = other.take(attr);
-            if (there == null
-                || !(attr.isDirectory() || (attr.links() == 1 && there.attr().links() == 1))) {
-              visitor.visit(new Item(kind, path, null, NodeType.of(attr)));
-            } else if (kind == Kind.ADDED) {
-              visitor.visit(new Item(Kind.RENAMED, path, there.path(), NodeType.of(attr)));
-            }
-            return there == null && attr.isDirectory();
-          }
+          return there == null && attr.isDirectory();
         };
     if (each.visit(0, topPath, top)) {
-      Subtrees.walk(fs, 0, topPath, top, each);
+      Subtrees.walk(Subtrees.committed(fs, other::prefetch), 0, topPath, top, each);
     }
   }
 

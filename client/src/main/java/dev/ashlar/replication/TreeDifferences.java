@@ -12,6 +12,7 @@ import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Difference;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.replication.internal.QuotaLimits;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -106,7 +107,7 @@ final class TreeGrowth implements ChangeSink {
       return sum[0].plus(below);
     }
     Subtrees.walk(
-        fs,
+        Subtrees.committed(fs),
         0,
         "/",
         new MasterReply.Entry("", object),

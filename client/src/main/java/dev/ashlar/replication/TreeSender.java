@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -160,25 +161,16 @@ final class TreeSender implements AutoCloseable {
   /** Makes room under a quota before a restore adds anything. */
   private void detachFilesBelow(String path, Attr directory, Locator inNew) throws IOException {
     Subtrees.walk(
-        fs,
+        Subtrees.committed(fs, inNew::prefetch),
         0,
         path,
         new MasterReply.Entry("", directory),
-        new Subtrees.Visitor() {
-          @Override
-          public void page(List<MasterReply.Entry> entries) throws IOException {
-            inNew.prefetch(entries);
+        (_, below, entry) -> {
+          boolean removed = inNew.take(entry.attr()) == null;
+          if (removed && !entry.attr().isDirectory()) {
+            emit(new Change.Detach(below, false));
           }
-
-          @Override
-          public boolean visit(long parent, String below, MasterReply.Entry entry)
-              throws IOException {
-            boolean removed = inNew.take(entry.attr()) == null;
-            if (removed && !entry.attr().isDirectory()) {
-              emit(new Change.Detach(below, false));
-            }
-            return removed && entry.attr().isDirectory();
-          }
+          return removed && entry.attr().isDirectory();
         });
   }
 
@@ -212,15 +204,11 @@ final class TreeSender implements AutoCloseable {
   private void sendBelow(String topPath, MasterReply.Entry top, boolean created)
       throws IOException {
     Subtrees.walk(
-        fs,
+        Subtrees.committed(fs, inBase::prefetch),
         0,
         topPath,
         top,
         new Subtrees.Visitor() {
-          @Override
-          public void page(List<MasterReply.Entry> entries) throws IOException {
-            inBase.prefetch(entries);
-          }
 
           @Override
           public boolean visit(long parent, String path, MasterReply.Entry entry)
@@ -229,7 +217,8 @@ final class TreeSender implements AutoCloseable {
           }
 
           @Override
-          public void leave(long parent, MasterReply.Entry directory) throws IOException {
+          public void leave(long parent, String path, MasterReply.Entry directory)
+              throws IOException {
             if (created || parent != 0) {
               emit(new Change.Close());
             }

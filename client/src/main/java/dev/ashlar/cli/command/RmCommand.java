@@ -18,6 +18,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -145,7 +146,9 @@ public final class RmCommand extends DescribedCommand {
 
     @Override
     public @Nullable Long enter(TreeWalk.Node directory, Long parent) throws IOException {
-      return present(directory) ? tasks.failures() : null;
+      return Subtrees.isInPlace(directory.attr(), () -> lookUp(directory))
+          ? tasks.failures()
+          : null;
     }
 
     @Override
@@ -164,20 +167,10 @@ public final class RmCommand extends DescribedCommand {
       }
     }
 
-    /** Whether a directory is still at its path: another client may have moved it to keep it. */
-    private boolean present(TreeWalk.Node directory) throws AshlarException {
-      try {
-        Attr found =
-            directory.path().length() <= MAX_RESOLVED_PATH
-                ? files.resolve(directory.path(), false).attr()
-                : files.lookup(directory.parent(), directory.name());
-        return found.inode() == directory.attr().inode();
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
-          throw e;
-        }
-        return false;
-      }
+    private Attr lookUp(TreeWalk.Node directory) throws AshlarException {
+      return directory.path().length() <= MAX_RESOLVED_PATH
+          ? files.resolve(directory.path(), false).attr()
+          : files.lookup(directory.parent(), directory.name());
     }
 
     /** An entry that another client has already removed is not an error. */

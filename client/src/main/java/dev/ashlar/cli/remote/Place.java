@@ -4,6 +4,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.replication.internal.Subtrees;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,6 @@ public record Place(long parent, String name, String path, @Nullable Attr existi
 
   /** The path of a name in a directory, whose path must be normalized. */
   public static String below(String directory, String name) {
-    return directory.equals("/") ? "/" + name : directory + "/" + name;
+    return Subtrees.child(directory, name);
   }
 }

@@ -1,16 +1,15 @@
 package dev.ashlar.cli.transfer;
 
-import dev.ashlar.cli.remote.Place;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -45,22 +44,12 @@ public final class TreeWalk<S> {
     default void leave(Node directory, S state) throws IOException {}
   }
 
-  /** Holds the length of its path only: a path per level would take quadratic memory. */
-  private record Level<S>(
-      long parent,
-      String name,
-      Attr attr,
-      int pathLength,
-      S state,
-      Iterator<MasterReply.Entry> pending) {}
-
   private final LongFunction<Iterator<MasterReply.Entry>> list;
   private final Tasks tasks;
   private final Visitor<S> visitor;
-  private final Deque<Level<S>> levels = new ArrayDeque<>();
 
-  /** The path of the directory entered last. Each open level's path is a prefix of it. */
-  private String deepestPath = "";
+  /** The states of the open directories, innermost last. */
+  private final List<S> states = new ArrayList<>();
 
   private TreeWalk(
       LongFunction<Iterator<MasterReply.Entry>> list, Tasks tasks, Visitor<S> visitor) {
@@ -81,82 +70,68 @@ public final class TreeWalk<S> {
       S state,
       Visitor<S> visitor) {
     TreeWalk<S> walk = new TreeWalk<>(list, tasks, visitor);
-    walk.push(new Node(root.parent, root.name, Paths.normalize(root.path), root.attr), state);
-    while (!walk.levels.isEmpty()) {
-      walk.advance();
-    }
+    walk.states.add(state);
+    String path = Paths.normalize(root.path);
+    MasterReply.Entry top = new MasterReply.Entry(root.name, root.attr);
+    tasks.guard(path, () -> Subtrees.walk(walk::open, root.parent, path, top, walk.new Descent()));
   }
 
-  private void push(Node directory, S state) {
+  /** Visits all entries of a directory, and returns its subdirectories. */
+  private Subtrees.Cursor open(String path, MasterReply.Entry directory) {
+    long inode = directory.attr().inode();
     List<MasterReply.Entry> subdirectories = new ArrayList<>();
-    tasks.guard(directory.path, () -> visitEntries(directory, state, subdirectories));
+    tasks.guard(path, () -> visitEntries(inode, path, subdirectories));
     Iterator<MasterReply.Entry> pending =
-        subdirectories.size() > MAX_REMEMBERED
-            ? list.apply(directory.attr.inode())
-            : subdirectories.iterator();
-    deepestPath = directory.path;
-    levels.push(
-        new Level<>(
-            directory.parent,
-            directory.name,
-            directory.attr,
-            deepestPath.length(),
-            state,
-            pending));
+        subdirectories.size() > MAX_REMEMBERED ? list.apply(inode) : subdirectories.iterator();
+    return current -> nextSubdirectory(current, pending);
   }
 
-  private void visitEntries(Node directory, S state, List<MasterReply.Entry> subdirectories) {
-    Iterator<MasterReply.Entry> entries = list.apply(directory.attr.inode());
+  private void visitEntries(long directory, String path, List<MasterReply.Entry> subdirectories) {
+    Iterator<MasterReply.Entry> entries = list.apply(directory);
     while (!tasks.stopped() && entries.hasNext()) {
       MasterReply.Entry entry = entries.next();
-      Node child = child(directory, entry);
-      tasks.guard(child.path, () -> visitor.entry(child, state));
+      Node child = node(directory, Subtrees.child(path, entry.name()), entry);
+      tasks.guard(child.path, () -> visitor.entry(child, states.getLast()));
       if (entry.attr().isDirectory() && subdirectories.size() <= MAX_REMEMBERED) {
         subdirectories.add(entry);
       }
     }
   }
 
-  /** Enters the next subdirectory of the innermost level, or leaves that level. */
-  private void advance() {
-    Level<S> level = levels.element();
-    Node directory =
-        new Node(level.parent, level.name, deepestPath.substring(0, level.pathLength), level.attr);
-    Node child = nextSubdirectory(directory, level.pending);
-    if (child == null) {
-      levels.pop();
-      tasks.guard(directory.path, () -> visitor.leave(directory, level.state));
-      return;
-    }
-    tasks.guard(
-        child.path,
-        () -> {
-          S state = visitor.enter(child, level.state);
-          if (state != null) {
-            push(child, state);
-          }
-        });
-  }
-
-  private @Nullable Node nextSubdirectory(Node directory, Iterator<MasterReply.Entry> entries) {
+  private MasterReply.@Nullable Entry nextSubdirectory(
+      String path, Iterator<MasterReply.Entry> entries) {
     try {
       while (!tasks.stopped() && entries.hasNext()) {
         MasterReply.Entry entry = entries.next();
         if (entry.attr().isDirectory()) {
-          return child(directory, entry);
+          return entry;
         }
       }
     } catch (UncheckedIOException e) {
-      tasks.failed(directory.path, e);
+      tasks.failed(path, e);
     }
     return null;
   }
 
-  private static Node child(Node directory, MasterReply.Entry entry) {
-    return new Node(
-        directory.attr.inode(),
-        entry.name(),
-        Place.below(directory.path, entry.name()),
-        entry.attr());
+  private static Node node(long parent, String path, MasterReply.Entry entry) {
+    return new Node(parent, entry.name(), path, entry.attr());
+  }
+
+  private final class Descent implements Subtrees.Visitor {
+    @Override
+    public boolean visit(long parent, String path, MasterReply.Entry directory) {
+      int depth = states.size();
+      tasks.guard(
+          path,
+          () ->
+              Optional.ofNullable(visitor.enter(node(parent, path, directory), states.getLast()))
+                  .ifPresent(states::add));
+      return states.size() > depth;
+    }
+
+    @Override
+    public void leave(long parent, String path, MasterReply.Entry directory) {
+      tasks.guard(path, () -> visitor.leave(node(parent, path, directory), states.removeLast()));
+    }
   }
 }
