@@ -1,21 +1,18 @@
 package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
-import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -24,8 +21,6 @@ import dev.ashlar.protocol.message.PosixCommand.LeaseWish;
 import dev.ashlar.protocol.message.PosixReply;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -56,19 +51,17 @@ public final class SharedFile {
     T on(F file) throws AshlarException;
   }
 
-  private record Writing(MutableFile file, Lease lease, long trustedUntilNs) {}
-
   private final ClientServices services;
   private final ClientLease clientLease;
   private final SmallFileCommitter smallFiles;
-  private final UnreportedLosses losses;
+
   private final long inode;
   private final PublishedView published;
   private final FileHold hold;
   private final Mutex gate;
-  private final Set<SharedHandle> handles = ConcurrentHashMap.newKeySet();
+  private final OpenHandles handles;
   private final AtomicBoolean writeBackScheduled = new AtomicBoolean();
-  private volatile @Nullable Writing writing;
+  private volatile @Nullable LeasedWriter writing;
   private volatile long modifiedNs;
   private volatile boolean shutDownCleanly;
 
@@ -90,7 +83,7 @@ public final class SharedFile {
       SmallFileCommitter smallFiles,
       UnreportedLosses losses,
       long inode) {
-    this.losses = losses;
+    this.handles = new OpenHandles(inode, clientLease, losses);
     this.services = services;
     this.clientLease = clientLease;
     this.smallFiles = smallFiles;
@@ -106,14 +99,6 @@ public final class SharedFile {
 
   PublishedView published() {
     return published;
-  }
-
-  private void check(SharedHandle handle) throws AshlarException {
-    var _ = clientLease.current(); // fences the handle if a lock was lost
-    if (handle.writable() && handle.hasFailed()) {
-      losses.reported(inode);
-    }
-    handle.check();
   }
 
   private Mutex.Held enter() throws AshlarException {
@@ -167,7 +152,7 @@ public final class SharedFile {
           request(LeaseWish.IF_FREE, false);
         }
       }
-      return addWriter();
+      return handles.add(new SharedHandle(this, true));
     }
   }
 
@@ -176,14 +161,8 @@ public final class SharedFile {
     try (var _ = enter()) {
       hold.adopt(created, opened.epoch());
       install(opened, TRUSTED_NS);
-      return addWriter();
+      return handles.add(new SharedHandle(this, true));
     }
-  }
-
-  private SharedHandle addWriter() {
-    SharedHandle handle = new SharedHandle(this, true);
-    handles.add(handle);
-    return handle;
   }
 
   boolean isHeld() {
@@ -212,36 +191,17 @@ public final class SharedFile {
   private void install(Opened opened, long trustedNs) {
     published.observe(opened.attr());
     if (opened.epoch() != 0) {
-      Lease lease = new Lease(services, opened);
-      MutableFile file =
-          new MutableFile(
-              services,
-              "file " + inode,
-              lease,
-              opened.attr(),
-              new WriterThrottle(services),
-              () -> modifiedNs,
-              smallFiles);
-      writing = new Writing(file, lease, services.world().nanoTime() + trustedNs);
+      writing = LeasedWriter.open(services, opened, () -> modifiedNs, smallFiles, trustedNs);
       published.unpin();
     }
   }
 
-  private void confirm(Writing w) throws AshlarException {
-    if (!hold.isHeld()) {
-      throw new AshlarException(ErrorCode.LEASE_LOST, "The client's lease has expired");
-    }
-    if (services.world().nanoTime() - w.trustedUntilNs >= 0) {
-      w.file.checkLease();
-    }
-  }
-
   /** The writer if its lease is still valid. Needs the gate. */
-  private @Nullable Writing confirmedWriter() throws AshlarException {
-    Writing w = writing;
+  private @Nullable LeasedWriter confirmedWriter() throws AshlarException {
+    LeasedWriter w = writing;
     if (w != null) {
       try {
-        confirm(w);
+        w.confirm(hold, services.world());
       } catch (AshlarException e) {
         if (!abandonIfUnusable(w, e)) {
           throw e;
@@ -253,35 +213,29 @@ public final class SharedFile {
 
   /** The attributes, including unpublished changes. Sends nothing. */
   public Attr attr() {
-    Writing w = writing;
-    boolean dirty = w != null && w.file.isDirty(); // first: a commit may end meanwhile
+    LeasedWriter w = writing;
+    boolean dirty = w != null && w.file().isDirty(); // first: a commit may end meanwhile
     Attr known = Objects.requireNonNull(published.attr());
-    Attr a = w == null ? known : PublishedView.newer(w.file.attr(), known);
-    if (w == null || !dirty) {
-      return a;
-    }
-    // The masters give journaled writes the same ctime.
-    long changedNs =
-        modifiedNs == a.modifiedNs() ? a.changedNs() : Math.max(a.changedNs() + 1, modifiedNs);
-    return Attrs.content(a, w.file.size(), a.version(), modifiedNs, changedNs);
+    Attr a = w == null ? known : PublishedView.newer(w.file().attr(), known);
+    return w == null || !dirty ? a : w.withChanges(a, modifiedNs);
   }
 
   /** Whether there are unpublished changes. */
   public boolean isDirty() {
-    Writing w = writing;
-    return w != null && w.file.isDirty();
+    LeasedWriter w = writing;
+    return w != null && w.file().isDirty();
   }
 
   /** The bytes of unpublished writes. */
   long pendingBytes() {
-    Writing w = writing;
-    return w == null ? 0 : w.file.pendingBytes();
+    LeasedWriter w = writing;
+    return w == null ? 0 : w.file().pendingBytes();
   }
 
   /** Whether {@link #attr} adds journaled changes, so that the masters need not fold them. */
   boolean hasJournal() {
-    Writing w = writing;
-    return w != null && w.file.hasJournal() && !w.lease.isLost();
+    LeasedWriter w = writing;
+    return w != null && w.file().hasJournal() && !w.lease().isLost();
   }
 
   public Attr refresh() throws AshlarException {
@@ -294,12 +248,12 @@ public final class SharedFile {
   public <T> T read(SharedHandle handle, Operation<ReadableFile, T> operation)
       throws AshlarException {
     while (true) {
-      check(handle);
-      Writing w = writing;
+      handles.check(handle);
+      LeasedWriter w = writing;
       if (w != null) {
         try {
-          confirm(w);
-          return operation.on(w.file);
+          w.confirm(hold, services.world());
+          return operation.on(w.file());
         } catch (AshlarException e) {
           rethrowUnlessRetired(w, e);
         }
@@ -333,25 +287,24 @@ public final class SharedFile {
     }
     try (var _ = enter()) {
       while (true) {
-        Writing w = confirmedWriter();
-        check(handle);
+        LeasedWriter w = confirmedWriter();
+        handles.check(handle);
         if (w == null) {
           request(LeaseWish.RECALL, freeing);
           continue;
         }
         try {
           if (overQuota && !freeing) {
-            var _ =
-                w.file.fsync(
-                    queueLimit()); // the disks accept more, so nothing else would stop the writer
+            // The disks accept more, so nothing else would stop the writer.
+            var _ = w.file().fsync(queueLimit());
             overQuota = false;
           }
           modifiedNs = services.world().wallNs();
           refusedNs = 0;
-          return operation.on(w.file);
+          return operation.on(w.file());
         } catch (AshlarException e) {
-          if (e.code() == ErrorCode.TOO_LARGE && w.file.isDirty()) {
-            var _ = w.file.fsync(queueLimit()); // the writer may have outrun the write-back
+          if (e.code() == ErrorCode.TOO_LARGE && w.file().isDirty()) {
+            var _ = w.file().fsync(queueLimit()); // the writer may have outrun the write-back
           } else if (!abandonIfUnusable(w, e) || e.code() != ErrorCode.LEASE_LOST) {
             throw e;
           }
@@ -363,9 +316,9 @@ public final class SharedFile {
   }
 
   private void scheduleWriteBack() {
-    Writing w = writing;
+    LeasedWriter w = writing;
     if (w != null
-        && w.file.isDirty()
+        && w.file().isDirty()
         && !clientLease.isClosed()
         && !writeBackScheduled.getAndSet(true)) {
       services.world().startLight("ashlar-client-write-back", this::writeBack);
@@ -385,9 +338,9 @@ public final class SharedFile {
   }
 
   public void sync(SharedHandle handle) throws AshlarException {
-    check(handle);
+    handles.check(handle);
     publish();
-    check(handle);
+    handles.check(handle);
     if (handle.writable()) {
       handle.reportLoss(true);
     }
@@ -409,44 +362,37 @@ public final class SharedFile {
    * later.
    */
   public void force(SharedHandle handle) throws AshlarException {
-    check(handle);
-    Writing w = writing;
-    if (w != null && w.file.hasUnsyncedChanges()) {
+    handles.check(handle);
+    LeasedWriter w = writing;
+    if (w != null && w.file().hasUnsyncedChanges()) {
       long writtenNs = modifiedNs;
       try {
-        w.file.force(services.config().masterDeadline());
+        w.file().force(services.config().masterDeadline());
       } catch (AshlarException e) {
         refusedNs = writtenNs;
         rethrowUnlessRetired(w, e);
-        if (w.file.hasUnsyncedChanges()) {
-          throw changesLost(e);
+        if (w.file().hasUnsyncedChanges()) {
+          throw handles.changesLost(e);
         }
       }
     }
-    check(handle);
-    try {
-      handle.reportLoss(true);
-    } catch (AshlarException e) {
-      losses.reported(inode);
-      throw e;
-    }
-    losses.report(inode);
+    handles.reportAnyLoss(handle);
   }
 
   /** Publishes the changes so far. */
   void publish() throws AshlarException {
-    Writing w = writing;
-    if (w != null && w.file.isDirty()) {
+    LeasedWriter w = writing;
+    if (w != null && w.file().isDirty()) {
       try {
-        var _ = w.file.fsync(services.config().masterDeadline());
+        var _ = w.file().fsync(services.config().masterDeadline());
       } catch (AshlarException e) {
         if (e.code() == ErrorCode.NO_SPACE && w.equals(writing)) {
           overQuota = ErrorReason.QUOTA_EXCEEDED.isCauseOf(e);
-          w.file.publishHoles();
+          w.file().publishHoles();
         }
         rethrowUnlessRetired(w, e);
-        if (w.file.hasUnsyncedChanges()) {
-          throw changesLost(e);
+        if (w.file().hasUnsyncedChanges()) {
+          throw handles.changesLost(e);
         }
       }
     }
@@ -458,14 +404,14 @@ public final class SharedFile {
    */
   boolean publishModifiedAt(long timeNs) throws AshlarException {
     try (var _ = enter()) {
-      Writing w = confirmedWriter();
-      if (w == null || !w.file.isDirty() || w.file.hasJournal() || timeNs > modifiedNs) {
+      LeasedWriter w = confirmedWriter();
+      if (w == null || !w.file().isDirty() || w.file().hasJournal() || timeNs > modifiedNs) {
         return false;
       }
       long writtenNs = modifiedNs;
       modifiedNs = timeNs;
       try {
-        return w.file.fsync(services.config().masterDeadline()).modifiedNs() == timeNs;
+        return w.file().fsync(services.config().masterDeadline()).modifiedNs() == timeNs;
       } catch (AshlarException e) {
         modifiedNs = writtenNs;
         var _ = abandonIfUnusable(w, e);
@@ -474,12 +420,12 @@ public final class SharedFile {
     }
   }
 
-  private void rethrowUnlessRetired(Writing w, AshlarException e) throws AshlarException {
+  private void rethrowUnlessRetired(LeasedWriter w, AshlarException e) throws AshlarException {
     if (!w.equals(writing)) {
       return;
     }
     // INVALID: the writer may have been closed by a transition that still holds the gate.
-    if (e.code() != ErrorCode.INVALID && !isUnusable(w, e)) {
+    if (e.code() != ErrorCode.INVALID && !w.isUnusableAfter(e)) {
       throw e;
     }
     try (var _ = enter()) {
@@ -489,12 +435,8 @@ public final class SharedFile {
     }
   }
 
-  private static boolean isUnusable(Writing w, AshlarException e) {
-    return e.code() == ErrorCode.LEASE_LOST || w.file.isBroken();
-  }
-
-  private boolean abandonIfUnusable(Writing w, AshlarException e) {
-    boolean unusable = isUnusable(w, e);
+  private boolean abandonIfUnusable(LeasedWriter w, AshlarException e) {
+    boolean unusable = w.isUnusableAfter(e);
     if (unusable) {
       abandon(w, e);
     }
@@ -504,7 +446,7 @@ public final class SharedFile {
   /** Drops the unpublished changes. Returns false if an earlier operation did not end in time. */
   boolean tryAbandon(AshlarException cause) {
     try (var _ = gate.lock(queueLimit())) {
-      Writing w = writing;
+      LeasedWriter w = writing;
       if (w != null) {
         abandon(w, cause);
       }
@@ -514,66 +456,45 @@ public final class SharedFile {
     }
   }
 
-  private void abandon(Writing w, AshlarException cause) {
-    if (w.file.hasUnsyncedChanges()) {
-      AshlarException failure = noteLoss(cause);
-      handles.stream().filter(SharedHandle::writable).forEach(handle -> handle.fail(failure));
+  private void abandon(LeasedWriter w, AshlarException cause) {
+    if (w.file().hasUnsyncedChanges()) {
+      handles.failWritable(handles.noteLoss(cause, refusedNs == modifiedNs));
     }
     retire(w);
-    w.lease.closeInBackground();
-  }
-
-  private AshlarException noteLoss(AshlarException cause) {
-    AshlarException loss = changesLost(cause);
-    LOG.warn("{}", loss.getMessage());
-    handles.forEach(handle -> handle.noteLoss(loss));
-    if (refusedNs != modifiedNs) {
-      losses.add(inode, loss);
-    }
-    return loss;
-  }
-
-  private AshlarException changesLost(AshlarException cause) {
-    return new AshlarException(
-        ErrorCode.LEASE_LOST,
-        "Unsynced writes to file "
-            + inode
-            + " may be lost ("
-            + cause.getMessage()
-            + "): open the file again",
-        cause);
+    w.lease().closeInBackground();
   }
 
   /** Fails every handle that is open now. */
   void fence(AshlarException failure) {
-    handles.forEach(handle -> handle.fail(failure));
+    handles.failAll(failure);
   }
 
-  private void retire(Writing w) {
-    published.observe(PublishedView.newer(w.file.attr(), Objects.requireNonNull(published.attr())));
+  private void retire(LeasedWriter w) {
+    published.observe(
+        PublishedView.newer(w.file().attr(), Objects.requireNonNull(published.attr())));
     published.invalidate();
     writing = null;
-    w.file.discardChanges();
+    w.file().discardChanges();
   }
 
   private void recall(PosixReply.Recall recall) throws AshlarException {
     long epoch = recall.epoch();
     try (var _ = gate.lock(queueLimit())) {
-      Writing w = writing;
-      if (w != null && w.lease.epoch() == epoch) {
+      LeasedWriter w = writing;
+      if (w != null && w.lease().epoch() == epoch) {
         try {
-          var _ = w.file.fsync(queueLimit());
+          var _ = w.file().fsync(queueLimit());
         } catch (AshlarException e) {
           if (!recall.urgent() || e.code() != ErrorCode.NO_SPACE) {
             var _ = abandonIfUnusable(w, e);
             throw e;
           }
-          if (w.file.hasUnsyncedChanges()) {
-            var _ = noteLoss(e);
+          if (w.file().hasUnsyncedChanges()) {
+            var _ = handles.noteLoss(e, refusedNs == modifiedNs);
           }
         }
         retire(w);
-        w.lease.releasedByCommit();
+        w.lease().releasedByCommit();
       }
       hold.release(epoch);
     }
@@ -588,22 +509,22 @@ public final class SharedFile {
   void closeWritable(SharedHandle handle, boolean lazily) throws AshlarException {
     leave(handle, lazily);
     if (!shutDownCleanly && !lazily) {
-      check(handle);
+      handles.check(handle);
       handle.reportLoss(true);
     }
   }
 
   void shutDown() throws AshlarException {
     try (var _ = gate.lock(queueLimit())) {
-      Writing w = writing;
-      boolean intact = handles.stream().allMatch(handle -> !handle.hasFailed());
+      LeasedWriter w = writing;
+      boolean intact = !handles.anyFailed();
       fence(ReadableFile.released(inode));
       if (w != null) {
         try {
           finish(w, true);
         } catch (AshlarException e) {
           abandon(w, e);
-          if (w.file.hasUnsyncedChanges()) {
+          if (w.file().hasUnsyncedChanges()) {
             throw e;
           }
         }
@@ -617,50 +538,50 @@ public final class SharedFile {
   private void leave(SharedHandle handle, boolean lazily) throws AshlarException {
     try (var _ = gate.lock(queueLimit())) {
       handles.remove(handle);
-      Writing w = writing;
+      LeasedWriter w = writing;
       if (w == null) {
         return;
       }
-      boolean last = handles.stream().noneMatch(SharedHandle::writable);
+      boolean last = !handles.anyWritable();
       try {
         if (last) {
           finish(w, lazily);
-        } else if (w.file.isDirty()) {
-          var _ = w.file.fsync(queueLimit());
+        } else if (w.file().isDirty()) {
+          var _ = w.file().fsync(queueLimit());
         }
       } catch (AshlarException e) {
-        if (last || isUnusable(w, e)) {
+        if (last || w.isUnusableAfter(e)) {
           abandon(w, e);
         }
-        if (w.file.hasUnsyncedChanges()) {
+        if (w.file().hasUnsyncedChanges()) {
           throw e;
         }
       }
     }
   }
 
-  private void finish(Writing w, boolean lazily) throws AshlarException {
+  private void finish(LeasedWriter w, boolean lazily) throws AshlarException {
     if (lazily) {
-      var _ = w.file.fsync(queueLimit());
+      var _ = w.file().fsync(queueLimit());
       retire(w);
       if (handles.isEmpty()) {
-        w.lease.releasedByCommit();
+        w.lease().releasedByCommit();
         hold.drop();
       } else {
-        w.lease.closeInBackground();
+        w.lease().closeInBackground();
       }
     } else {
-      w.file.release();
+      w.file().release();
       retire(w);
     }
   }
 
   /** Frees everything once no thread uses the file any more, except to deliver a recall. */
   void dispose() {
-    Writing w = writing;
+    LeasedWriter w = writing;
     if (w != null) {
       retire(w);
-      w.lease.releasedByCommit();
+      w.lease().releasedByCommit();
     }
     hold.drop();
     published.close();
