@@ -4,7 +4,6 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
@@ -41,9 +40,7 @@ public final class AccessKeys {
         new AccessKey(
             "AK" + random(ID_CHARACTERS, 18), name, buckets, readOnly, services.world().wallMs());
     String secret = random(SECRET_CHARACTERS, 40);
-    services
-        .masters()
-        .submit(new ObjectCommand.CreateAccessKey(key, secret), MasterReply.Done.class);
+    services.masters().run(new ObjectCommand.CreateAccessKey(key, secret));
     return new Created(key, secret);
   }
 
@@ -71,7 +68,7 @@ public final class AccessKeys {
 
   public void remove(String id) throws AshlarException {
     requireSupport();
-    services.masters().submit(new ObjectCommand.RemoveAccessKey(id), MasterReply.Done.class);
+    services.masters().run(new ObjectCommand.RemoveAccessKey(id));
   }
 
   /** See {@link ObjectRequest.Verify}. */

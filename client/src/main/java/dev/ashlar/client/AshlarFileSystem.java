@@ -208,13 +208,11 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   public Attr lookup(long parent, String name) throws AshlarException {
-    return masters
-        .query(new MasterRequest.Lookup(parent, name), MasterReply.AttrReply.class)
-        .attr();
+    return masters.lookup(parent, name);
   }
 
   public Attr mkdir(long parent, String name, int mode) throws AshlarException {
-    return change(new Command.Mkdir(parent, name, mode, config.uid(), config.gid()));
+    return masters.change(new Command.Mkdir(parent, name, mode, config.uid(), config.gid()));
   }
 
   /** Creates a directory and its missing parents. Existing directories are not an error. */
@@ -258,11 +256,11 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   public void unlink(long parent, String name) throws AshlarException {
-    run(new Command.Unlink(parent, name));
+    masters.run(new Command.Unlink(parent, name));
   }
 
   public void rmdir(long parent, String name) throws AshlarException {
-    run(new Command.Rmdir(parent, name));
+    masters.run(new Command.Rmdir(parent, name));
   }
 
   /**
@@ -274,11 +272,11 @@ public final class AshlarFileSystem implements AutoCloseable {
   public void rename(
       long parent, String name, long newParent, String newName, boolean noReplace, boolean exchange)
       throws AshlarException {
-    run(new Command.Rename(parent, name, newParent, newName, noReplace, exchange));
+    masters.run(new Command.Rename(parent, name, newParent, newName, noReplace, exchange));
   }
 
   public Attr symlink(long parent, String name, String target) throws AshlarException {
-    return change(new Command.Symlink(parent, name, target, config.uid(), config.gid()));
+    return masters.change(new Command.Symlink(parent, name, target, config.uid(), config.gid()));
   }
 
   public String readlink(long inode) throws AshlarException {
@@ -287,7 +285,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Creates a hard link. */
   public Attr link(long inode, long parent, String name) throws AshlarException {
-    return change(new Command.HardLink(inode, parent, name));
+    return masters.change(new Command.HardLink(inode, parent, name));
   }
 
   /**
@@ -401,7 +399,8 @@ public final class AshlarFileSystem implements AutoCloseable {
    * @param policy the policy as text, or empty for that of the directory
    */
   public Attr mknod(long parent, String name, int mode, String policy) throws AshlarException {
-    return change(new Command.Mknod(parent, name, mode, config.uid(), config.gid(), policy));
+    return masters.change(
+        new Command.Mknod(parent, name, mode, config.uid(), config.gid(), policy));
   }
 
   /**
@@ -494,7 +493,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Truncates a file, or extends it with zeros. The file must not be open for writing. */
   public Attr truncate(long inode, long size) throws AshlarException {
     return SetIdBits.clear(
-        services, change(new Command.Truncate(inode, 0, size, services.world().wallNs())));
+        services, masters.change(new Command.Truncate(inode, 0, size, services.world().wallNs())));
   }
 
   /** Truncates or extends the file, then does an {@link #fsync}. */
@@ -607,7 +606,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** The totals of a file's extent map, and the host that is writing it. */
   public ExtentReply.FileUsage usage(long inode) throws AshlarException {
-    return masters.query(new ExtentRequest.GetUsage(inode), ExtentReply.FileUsage.class);
+    return masters.usage(inode);
   }
 
   /** The host of the client that has a file open for writing, if any. */
@@ -626,7 +625,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Like {@link #breakLease(long)}, but fails with CONFLICT unless an xattr has this value. */
   public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
     FeatureLevel.require(featureLevel(), FeatureLevel.LEASE_BREAKING, "Breaking a lease");
-    masters.submit(new Command.BreakLease(inode, xattr, expected), MasterReply.Done.class);
+    masters.run(new Command.BreakLease(inode, xattr, expected));
   }
 
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
@@ -642,7 +641,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   // Attributes.
 
   public Attr getattr(long inode) throws AshlarException {
-    return masters.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr();
+    return masters.getattr(inode);
   }
 
   /**
@@ -651,12 +650,12 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public void checkAccess(long inode, int rights) throws AshlarException {
     if (credentials != null && rights != 0) {
-      masters.query(new SecurityRequest.CheckAccess(inode, rights), MasterReply.Done.class);
+      masters.confirm(new SecurityRequest.CheckAccess(inode, rights));
     }
   }
 
   public Attr setattr(long inode, AttrChange change) throws AshlarException {
-    return change(change.toCommand(inode));
+    return masters.change(change.toCommand(inode));
   }
 
   public byte[] getxattr(long inode, String name) throws AshlarException {
@@ -671,7 +670,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public void setxattr(long inode, String name, byte[] value, boolean create, boolean replace)
       throws AshlarException {
-    run(new Command.SetXattr(inode, name, value, create, replace));
+    masters.run(new Command.SetXattr(inode, name, value, create, replace));
   }
 
   public List<String> listxattrs(long inode) throws AshlarException {
@@ -679,7 +678,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   public void removexattr(long inode, String name) throws AshlarException {
-    run(new Command.RemoveXattr(inode, name));
+    masters.run(new Command.RemoveXattr(inode, name));
   }
 
   // The cluster.
@@ -727,14 +726,6 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   ClientServices services() {
     return services;
-  }
-
-  private Attr change(Command command) throws AshlarException {
-    return masters.submit(command, MasterReply.AttrReply.class).attr();
-  }
-
-  private void run(Command command) throws AshlarException {
-    masters.submit(command, MasterReply.Done.class);
   }
 
   /** The counters of this client. */

@@ -118,42 +118,24 @@ public record ClientConfig(
   }
 
   public ClientConfig withMasterDeadline(Duration d) {
-    return new ClientConfig(
-        masters,
-        d,
-        masterTry,
-        blockTimeout,
-        memoryBytes,
-        readAheadBytes,
-        hedgeShare,
-        uid,
-        gid,
-        packBytes,
-        packFiles);
+    return withLimits(d, blockTimeout, memoryBytes);
   }
 
   public ClientConfig withBlockTimeout(Duration d) {
-    return new ClientConfig(
-        masters,
-        masterDeadline,
-        masterTry,
-        d,
-        memoryBytes,
-        readAheadBytes,
-        hedgeShare,
-        uid,
-        gid,
-        packBytes,
-        packFiles);
+    return withLimits(masterDeadline, d, memoryBytes);
   }
 
   public ClientConfig withMemoryBytes(long bytes) {
+    return withLimits(masterDeadline, blockTimeout, bytes);
+  }
+
+  private ClientConfig withLimits(Duration deadline, Duration timeout, long memory) {
     return new ClientConfig(
         masters,
-        masterDeadline,
+        deadline,
         masterTry,
-        blockTimeout,
-        bytes,
+        timeout,
+        memory,
         readAheadBytes,
         hedgeShare,
         uid,

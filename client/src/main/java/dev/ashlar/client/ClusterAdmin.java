@@ -186,7 +186,7 @@ public final class ClusterAdmin {
 
   /** Replaces all token signing keys. Readers continue; writes in progress may fail. */
   public void rotateKeys() throws AshlarException {
-    masters.query(new SecurityRequest.RotateKeys(), MasterReply.Done.class);
+    masters.confirm(new SecurityRequest.RotateKeys());
   }
 
   /** Sends a request about metadata backup and restore; for {@code ashlar metadata}. */
@@ -228,7 +228,7 @@ public final class ClusterAdmin {
 
   /** Reports an unreadable block to the masters, which have it verified and rebuilt. */
   public void reportBad(BlockKey block, long disk, String reason) throws AshlarException {
-    masters.query(new MasterRequest.ReportBad(block, disk, reason), MasterReply.Done.class);
+    masters.confirm(new MasterRequest.ReportBad(block, disk, reason));
   }
 
   /**

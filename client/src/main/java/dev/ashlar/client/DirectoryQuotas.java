@@ -4,7 +4,6 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -43,9 +42,7 @@ public final class DirectoryQuotas {
    */
   public void set(long directory, long maxBytes, long maxFiles) throws AshlarException {
     FeatureLevel.require(services.level().current(), FeatureLevel.QUOTAS, "A quota");
-    services
-        .masters()
-        .submit(new TreeCommand.SetQuota(directory, maxBytes, maxFiles), MasterReply.Done.class);
+    services.masters().run(new TreeCommand.SetQuota(directory, maxBytes, maxFiles));
   }
 
   /** All quotas that the credentials may see. */
@@ -94,9 +91,7 @@ public final class DirectoryQuotas {
    */
   public void overdraw(long directory, long bytes, long files) throws AshlarException {
     FeatureLevel.require(services.level().current(), FeatureLevel.PENDING_USAGE, "An overdraft");
-    services
-        .masters()
-        .submit(new TreeCommand.Overdraw(directory, bytes, files), MasterReply.Done.class);
+    services.masters().run(new TreeCommand.Overdraw(directory, bytes, files));
   }
 
   /**

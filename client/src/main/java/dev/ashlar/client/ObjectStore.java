@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
@@ -113,7 +112,7 @@ public final class ObjectStore {
         options.applyTo(StageOptions.DEFAULT.withReplace(replace).below(bucket, path).name());
     Command command =
         new ObjectCommand.PutDirectory(name, services.config().uid(), services.config().gid());
-    return services.masters().submit(command, MasterReply.AttrReply.class).attr();
+    return services.masters().change(command);
   }
 
   /**
@@ -143,9 +142,7 @@ public final class ObjectStore {
   private boolean submitRemove(long bucket, String key, CommitFiles.Condition condition)
       throws AshlarException {
     try {
-      services
-          .masters()
-          .submit(new ObjectCommand.Remove(bucket, key, condition), MasterReply.Done.class);
+      services.masters().run(new ObjectCommand.Remove(bucket, key, condition));
       return true;
     } catch (AshlarException e) {
       if (e.isMissing(bucket)) {
@@ -181,7 +178,7 @@ public final class ObjectStore {
   /** Another gateway may be doing the same. */
   private void mark(long directory, Command change) throws AshlarException {
     try {
-      services.masters().submit(change, MasterReply.Done.class);
+      services.masters().run(change);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(directory)) {
         throw e;

@@ -10,12 +10,7 @@ import java.nio.channels.WritableByteChannel;
 import java.util.List;
 
 /** Presents the internal reader as a {@link FileReader}. */
-final class PinnedFileReader implements FileReader {
-  private final StripedReader reader;
-
-  PinnedFileReader(StripedReader reader) {
-    this.reader = reader;
-  }
+record PinnedFileReader(StripedReader reader) implements FileReader {
 
   @Override
   public Attr attr() {

@@ -113,9 +113,7 @@ public final class PosixFileSystem implements Closeable {
 
   private Attr submit(Command command) throws AshlarException {
     Attr queued = writeBack.tryApply(command);
-    return queued != null
-        ? queued
-        : current(services.masters().submit(command, MasterReply.AttrReply.class).attr());
+    return queued != null ? queued : current(services.masters().change(command));
   }
 
   /** Creates a hard link. It also names a file from {@link #createUnnamed}. */
@@ -125,10 +123,7 @@ public final class PosixFileSystem implements Closeable {
 
   public Attr lookup(long parent, String name) throws AshlarException {
     Attr cached = writeBack.lookup(parent, name);
-    return cached != null
-        ? cached
-        : current(
-            queries.query(files.lookupQuery(parent, name), MasterReply.AttrReply.class).attr());
+    return cached != null ? cached : query(files.lookupQuery(parent, name));
   }
 
   /** Looks a name up, and checks links as {@link #staleLinks} does, usually in one request. */
@@ -225,10 +220,11 @@ public final class PosixFileSystem implements Closeable {
       return cached;
     }
     Optional<SharedFile> open = files.find(inode);
-    return open.isPresent()
-        ? open.get().refresh()
-        : current(
-            queries.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr());
+    return open.isPresent() ? open.get().refresh() : query(new MasterRequest.GetAttr(inode));
+  }
+
+  private Attr query(MasterRequest request) throws AshlarException {
+    return current(queries.query(request, MasterReply.AttrReply.class).attr());
   }
 
   /** The directory above this one. The root is its own parent. */
@@ -277,9 +273,7 @@ public final class PosixFileSystem implements Closeable {
     if (!files.isRedundantChown(change) || writeBack.covers(inode)) {
       return null;
     }
-    Attr attr =
-        current(
-            queries.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr());
+    Attr attr = query(new MasterRequest.GetAttr(inode));
     return files.isRedundantChown(change) && queries.lacksXattrs(inode) ? attr : null;
   }
 
@@ -359,7 +353,7 @@ public final class PosixFileSystem implements Closeable {
       if (name != null) {
         retainIfOpen(parent, name);
       }
-      services.masters().submit(command, MasterReply.Done.class);
+      services.masters().run(command);
     }
   }
 

@@ -117,16 +117,13 @@ public final class Snapshots {
    */
   public void lock(long directory, String name, Duration term) throws AshlarException {
     mastersWithLocks()
-        .submit(
-            new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE),
-            MasterReply.Done.class);
+        .run(new TreeCommand.LockSnapshot(directory, name, millis(term), ClockReading.NONE));
   }
 
   /** Fails unless the cluster allows these credentials a lock of this term. Zero always passes. */
   public void checkLockTerm(Duration term) throws AshlarException {
     if (!term.isZero()) {
-      mastersWithLocks()
-          .query(new SecurityRequest.CheckLockTerm(millis(term)), MasterReply.Done.class);
+      mastersWithLocks().confirm(new SecurityRequest.CheckLockTerm(millis(term)));
     }
   }
 
@@ -136,16 +133,13 @@ public final class Snapshots {
    * @param note the holder's own text of up to 512 bytes; repeating the call replaces it
    */
   public void hold(long directory, String name, String holder, String note) throws AshlarException {
-    mastersWithLocks()
-        .submit(
-            new TreeCommand.HoldSnapshot(directory, name, holder, note), MasterReply.Done.class);
+    mastersWithLocks().run(new TreeCommand.HoldSnapshot(directory, name, holder, note));
   }
 
   /** Ends a hold. Returns false if there is no such hold or snapshot. */
   public boolean release(long directory, String name, String holder) throws AshlarException {
     var command = new TreeCommand.ReleaseSnapshot(directory, name, holder);
-    return Calls.attempt(
-        () -> mastersWithLocks().submit(command, MasterReply.Done.class), ErrorCode.NOT_FOUND);
+    return Calls.attempt(() -> mastersWithLocks().run(command), ErrorCode.NOT_FOUND);
   }
 
   /**
@@ -237,7 +231,7 @@ public final class Snapshots {
    * open files stay readable.
    */
   public void delete(long directory, String name) throws AshlarException {
-    masters().submit(new TreeCommand.DeleteSnapshot(directory, name), MasterReply.Done.class);
+    masters().run(new TreeCommand.DeleteSnapshot(directory, name));
   }
 
   /** The snapshots of one directory, or of all for 0. The oldest comes first. */
@@ -269,7 +263,7 @@ public final class Snapshots {
 
   /** Sets or removes a schedule, which the leading master follows. */
   public void schedule(TreeCommand.SetSchedule schedule) throws AshlarException {
-    masters().submit(schedule, MasterReply.Done.class);
+    masters().run(schedule);
   }
 
   /** Replaces all settings of a schedule. A retention or a lock needs feature level 5. */
@@ -282,7 +276,7 @@ public final class Snapshots {
     } else {
       FeatureLevel.require(
           level, FeatureLevel.SCHEDULE_RETENTION, "A schedule with a retention or a lock");
-      masters().submit(s, MasterReply.Done.class);
+      masters().run(s);
     }
   }
 
@@ -340,7 +334,7 @@ public final class Snapshots {
   public void restoreSchedule(long directory, long frozen) throws AshlarException {
     FeatureLevel.require(
         services.level().current(), FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
-    masters().submit(new TreeCommand.RestoreSchedule(directory, frozen), MasterReply.Done.class);
+    masters().run(new TreeCommand.RestoreSchedule(directory, frozen));
   }
 
   /** Visits the differences between two states of a directory; see {@link TreeRequest.Compare}. */
@@ -390,19 +384,10 @@ public final class Snapshots {
 
   /** The attributes that a file has in the newest snapshot above it, if it is in that one. */
   public Optional<Attr> newestFrozen(long inode) throws AshlarException {
-    try {
-      return services.level().recentlyAtLeast(FeatureLevel.SNAPSHOTS)
-          ? Optional.of(
-              services
-                  .masters()
-                  .query(new TreeRequest.GetFrozenAttr(inode), MasterReply.AttrReply.class)
-                  .attr())
-          : Optional.empty();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+    var query = new TreeRequest.GetFrozenAttr(inode);
+    return services.level().recentlyAtLeast(FeatureLevel.SNAPSHOTS)
+        ? Optional.ofNullable(
+            Calls.orNull(() -> services.masters().attr(query), ErrorCode.NOT_FOUND))
+        : Optional.empty();
   }
 }

@@ -28,11 +28,11 @@ public final class StaleReads {
   }
 
   public Attr lookup(long parent, String name) throws AshlarException {
-    return attr(new StaleRequest.StaleLookup(new MasterRequest.Lookup(parent, name)));
+    return masters.attr(new StaleRequest.StaleLookup(new MasterRequest.Lookup(parent, name)));
   }
 
   public Attr getattr(long inode) throws AshlarException {
-    return attr(new StaleRequest.StaleGetAttr(new MasterRequest.GetAttr(inode)));
+    return masters.attr(new StaleRequest.StaleGetAttr(new MasterRequest.GetAttr(inode)));
   }
 
   /** See {@link AshlarFileSystem#readdir}. */
@@ -56,9 +56,5 @@ public final class StaleReads {
             new StaleRequest.StaleReadLink(new MasterRequest.ReadLink(inode)),
             MasterReply.Text.class)
         .text();
-  }
-
-  private Attr attr(StaleRequest request) throws AshlarException {
-    return masters.query(request, MasterReply.AttrReply.class).attr();
   }
 }

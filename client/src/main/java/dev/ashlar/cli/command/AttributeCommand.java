@@ -1,6 +1,5 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
@@ -39,16 +38,13 @@ abstract class AttributeCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException {
     List<String> operands = in.operands(2, Integer.MAX_VALUE, arguments());
     AttrChange change = parse(operands.getFirst());
-    List<String> paths = operands.subList(1, operands.size());
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    List<String> paths = CommandOptions.remotes(operands.subList(1, operands.size()));
     try (Connection connection = Connection.open(in)) {
       OperandRunner each = new OperandRunner(in, name());
       for (String path : paths) {
         each.run(path, () -> apply(connection.fs(), path, change));
       }
-      return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+      return each.exitCode();
     }
   }
 

@@ -6,7 +6,6 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.Get;
 import dev.ashlar.cli.transfer.StandardOutput;
@@ -16,7 +15,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar cat}: writes files to standard output. */
-public final class CatCommand extends DescribedCommand {
+public final class CatCommand extends FileCommand {
   public CatCommand() {
     super(
         "cat REMOTE...",
@@ -26,21 +25,14 @@ public final class CatCommand extends DescribedCommand {
   }
 
   @Override
-  public boolean takesFileNames() {
-    return true;
-  }
-
-  @Override
   public Options options() {
     return Connection.options();
   }
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> sources = in.operands(1, Integer.MAX_VALUE, "at least one REMOTE");
-    for (String source : sources) {
-      CommandOptions.remote(source);
-    }
+    List<String> sources =
+        CommandOptions.remotes(in.operands(1, Integer.MAX_VALUE, "at least one REMOTE"));
     return print(in, sources, "cat");
   }
 

@@ -1,12 +1,10 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.ExitCode;
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.transfer.Copy;
@@ -16,7 +14,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** cp: clones files and trees within the cluster. */
-public final class CpCommand extends DescribedCommand {
+public final class CpCommand extends FileCommand {
   private static final int PARALLEL = 64;
 
   public CpCommand() {
@@ -34,11 +32,6 @@ public final class CpCommand extends DescribedCommand {
   }
 
   @Override
-  public boolean takesFileNames() {
-    return true;
-  }
-
-  @Override
   public Options options() {
     return Connection.options()
         .addOption("r", "recursive", false, "copy directories recursively")
@@ -48,20 +41,13 @@ public final class CpCommand extends DescribedCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     List<String> operands =
-        in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET");
-    for (String path : operands) {
-      CommandOptions.remote(path);
-    }
+        CommandOptions.remotes(
+            in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET"));
     List<String> sources = operands.subList(0, operands.size() - 1);
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start(name(), in.terminal())) {
       Destination to = Destination.of(connection.files(), operands.getLast(), !in.has("r"));
-      if (sources.size() > 1 && to.directory() == null) {
-        throw new FailedException(
-            "With several sources, the target "
-                + operands.getLast()
-                + " must be an existing directory");
-      }
+      CommandOptions.requireDirectory(sources, operands.getLast(), to.directory() != null);
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar cp: " + sentence));
       new Copy(connection.files(), tasks, progress, sources, in.has("r"), !in.has("n")).to(to);
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;

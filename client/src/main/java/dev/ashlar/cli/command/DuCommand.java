@@ -1,12 +1,10 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
@@ -23,7 +21,7 @@ import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar du}: shows the total size of directory trees. */
-public final class DuCommand extends DescribedCommand {
+public final class DuCommand extends FileCommand {
   public DuCommand() {
     super(
         "du [-s] [-h] [--json] [REMOTE...]",
@@ -37,11 +35,6 @@ public final class DuCommand extends DescribedCommand {
   }
 
   @Override
-  public boolean takesFileNames() {
-    return true;
-  }
-
-  @Override
   public Options options() {
     return Connection.options()
         .addOption(JsonOutput.option())
@@ -51,10 +44,8 @@ public final class DuCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> paths = in.operands().isEmpty() ? List.of("/") : in.operands();
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    List<String> paths =
+        CommandOptions.remotes(in.operands().isEmpty() ? List.of("/") : in.operands());
     try (Connection connection = Connection.open(in)) {
       return print(connection.files(), in, paths);
     }
@@ -68,7 +59,7 @@ public final class DuCommand extends DescribedCommand {
         each.run(path, () -> sum.operand(path));
       }
     }
-    return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+    return each.exitCode();
   }
 
   private record Usage(String path, long bytes, long files) {}

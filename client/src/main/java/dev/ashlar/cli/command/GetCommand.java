@@ -1,12 +1,10 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.ExitCode;
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.Get;
 import dev.ashlar.cli.transfer.LocalDestination;
@@ -16,7 +14,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar get}: copies files out of the cluster. */
-public final class GetCommand extends DescribedCommand {
+public final class GetCommand extends FileCommand {
   public GetCommand() {
     super(
         "get [-r] REMOTE... LOCAL",
@@ -34,11 +32,6 @@ public final class GetCommand extends DescribedCommand {
   }
 
   @Override
-  public boolean takesFileNames() {
-    return true;
-  }
-
-  @Override
   public Options options() {
     return Connection.options()
         .addOption("r", "recursive", false, "copy directories recursively")
@@ -52,10 +45,7 @@ public final class GetCommand extends DescribedCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     List<String> operands = in.operands(2, Integer.MAX_VALUE, "at least one REMOTE and then LOCAL");
-    List<String> sources = operands.subList(0, operands.size() - 1);
-    for (String source : sources) {
-      CommandOptions.remote(source);
-    }
+    List<String> sources = CommandOptions.remotes(operands.subList(0, operands.size() - 1));
     String local = operands.getLast();
     if (local.isEmpty()) {
       throw new UsageException("LOCAL is empty: use '.' for the current directory");
@@ -65,10 +55,7 @@ public final class GetCommand extends DescribedCommand {
       return toStandardOutput(in, sources);
     }
     LocalDestination to = LocalDestination.of(local);
-    if (sources.size() > 1 && !to.directory()) {
-      throw new FailedException(
-          "With several sources, the target " + local + " must be an existing directory");
-    }
+    CommandOptions.requireDirectory(sources, local, to.directory());
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("get", in.terminal())) {
       Tasks tasks = new Tasks(parallel, sentence -> progress.say("ashlar get: " + sentence));

@@ -1,13 +1,11 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.Times;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Place;
@@ -28,7 +26,7 @@ import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar ls}: lists directories. */
-public final class LsCommand extends DescribedCommand {
+public final class LsCommand extends FileCommand {
   public LsCommand() {
     super(
         "ls [-l] [-h] [-R] [--json] [--stale] [REMOTE...]",
@@ -39,11 +37,6 @@ public final class LsCommand extends DescribedCommand {
         """,
         "bin/ashlar ls -l /docs",
         "bin/ashlar ls -R /");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override
@@ -58,10 +51,8 @@ public final class LsCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> paths = in.operands().isEmpty() ? List.of("/") : in.operands();
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    List<String> paths =
+        CommandOptions.remotes(in.operands().isEmpty() ? List.of("/") : in.operands());
     try (Connection connection = Connection.open(in)) {
       return print(connection.names(in.has("stale")), in, paths);
     }
@@ -72,7 +63,7 @@ public final class LsCommand extends DescribedCommand {
     try (Json.ArrayWriter json = JsonOutput.open(in)) {
       new Listing(files, in, json).print(paths, each);
     }
-    return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+    return each.exitCode();
   }
 
   /** Prints the output of one invocation. Not thread-safe. */

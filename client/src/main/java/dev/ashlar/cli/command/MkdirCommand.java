@@ -1,11 +1,9 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.client.Paths;
@@ -20,7 +18,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar mkdir}: creates directories. */
-public final class MkdirCommand extends DescribedCommand {
+public final class MkdirCommand extends FileCommand {
   private static final int MODE = 0755;
 
   public MkdirCommand() {
@@ -30,11 +28,6 @@ public final class MkdirCommand extends DescribedCommand {
         "",
         "bin/ashlar mkdir -p /backup/2026/november",
         "bin/ashlar mkdir --policy mirror-3 /small");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override
@@ -52,9 +45,7 @@ public final class MkdirCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException {
     List<String> paths = in.operands(1, Integer.MAX_VALUE, "at least one REMOTE");
     String policy = CommandOptions.policy(in);
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    CommandOptions.remotes(paths);
     try (Connection connection = Connection.open(in)) {
       OperandRunner each = new OperandRunner(in, name());
       for (String path : paths) {
@@ -70,7 +61,7 @@ public final class MkdirCommand extends DescribedCommand {
               }
             });
       }
-      return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+      return each.exitCode();
     }
   }
 

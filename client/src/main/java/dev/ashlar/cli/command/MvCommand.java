@@ -1,11 +1,9 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
@@ -18,7 +16,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar mv}: renames or moves files and directories. */
-public final class MvCommand extends DescribedCommand {
+public final class MvCommand extends FileCommand {
   public MvCommand() {
     super(
         "mv [-n] SOURCE... TARGET",
@@ -26,11 +24,6 @@ public final class MvCommand extends DescribedCommand {
         "Each move is atomic, including the replacement of an existing file.",
         "bin/ashlar mv /docs/draft.txt /docs/final.txt",
         "bin/ashlar mv /a /b /archive");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override
@@ -42,26 +35,19 @@ public final class MvCommand extends DescribedCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     List<String> operands =
-        in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET");
-    for (String path : operands) {
-      CommandOptions.remote(path);
-    }
+        CommandOptions.remotes(
+            in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET"));
     List<String> sources = operands.subList(0, operands.size() - 1);
     try (Connection connection = Connection.open(in)) {
       Destination to = Destination.of(connection.files(), operands.getLast(), false);
-      if (sources.size() > 1 && to.directory() == null) {
-        throw new FailedException(
-            "With several sources, the target "
-                + operands.getLast()
-                + " must be an existing directory");
-      }
+      CommandOptions.requireDirectory(sources, operands.getLast(), to.directory() != null);
       Targets targets =
           new Targets(sources.stream().map(Paths::normalize).map(Paths::name).toList());
       OperandRunner each = new OperandRunner(in, name());
       for (String source : sources) {
         each.run(source, () -> move(connection.files(), source, to, targets, in.has("n")));
       }
-      return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+      return each.exitCode();
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
@@ -48,7 +49,7 @@ final class OperandRunner {
     return new Tasks(1, this::report);
   }
 
-  boolean failed() {
-    return failed;
+  int exitCode() {
+    return failed ? ExitCode.FAILED : ExitCode.GOOD;
   }
 }

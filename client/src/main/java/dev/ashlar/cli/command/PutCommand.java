@@ -6,7 +6,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.RemoteFiles;
@@ -19,7 +18,7 @@ import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar put}: copies local files into the cluster. */
-public final class PutCommand extends DescribedCommand {
+public final class PutCommand extends FileCommand {
   static final int PARALLEL = 16;
   static final int MAX_PARALLEL = 256;
 
@@ -41,11 +40,6 @@ public final class PutCommand extends DescribedCommand {
         "bin/ashlar put report.pdf /docs/",
         "bin/ashlar put -r photos /backup",
         "tar c . | bin/ashlar put - /backup/tree.tar");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override
@@ -95,10 +89,7 @@ public final class PutCommand extends DescribedCommand {
         put.stream(Channels.newChannel(in.terminal().in()), to.place());
         return ExitCode.GOOD;
       }
-      if (sources.size() > 1 && to.directory() == null) {
-        throw new FailedException(
-            "With several sources, the target " + remote + " must be an existing directory");
-      }
+      CommandOptions.requireDirectory(sources, remote, to.directory() != null);
       put.copy(sources, to, in.has("r"));
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
     }

@@ -6,13 +6,13 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.ActionCommand;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.SnapshotOperand;
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DirectoryQuotas;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.QuotaLimits;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -81,7 +81,7 @@ public final class QuotaCommand extends ActionCommand {
     long files = limit(in, "files", Long::parseLong, "a whole number");
     try (Connection connection = Connection.open(in)) {
       long directory = SnapshotOperand.directory(connection.fs(), path);
-      Optional<TreeReply.Quota> old = own(connection.fs(), directory);
+      Optional<TreeReply.Quota> old = QuotaLimits.own(connection.fs(), directory);
       connection
           .fs()
           .quotas()
@@ -89,7 +89,7 @@ public final class QuotaCommand extends ActionCommand {
               directory,
               in.has("bytes") ? bytes : old.map(TreeReply.Quota::maxBytes).orElse(0L),
               in.has("files") ? files : old.map(TreeReply.Quota::maxFiles).orElse(0L));
-      if (own(connection.fs(), directory)
+      if (QuotaLimits.own(connection.fs(), directory)
           .filter(q ->
               (q.maxBytes() > 0 && q.used().allocatedBytes() > q.maxBytes())
                   || (q.maxFiles() > 0 && q.used().inodes() > q.maxFiles()))
@@ -133,18 +133,11 @@ public final class QuotaCommand extends ActionCommand {
     }
   }
 
-  private static Optional<TreeReply.Quota> own(AshlarFileSystem fs, long directory)
-      throws AshlarException {
-    return fs.quotas().usage(directory, false).quotas().stream()
-        .filter(quota -> quota.directory() == directory)
-        .findFirst();
-  }
-
   private static void remove(Invocation in) throws UsageException, IOException {
     String path = CommandOptions.remote(in.operands().getFirst());
     try (Connection connection = Connection.open(in)) {
       long directory = SnapshotOperand.directory(connection.fs(), path);
-      if (own(connection.fs(), directory).isEmpty()) {
+      if (QuotaLimits.own(connection.fs(), directory).isEmpty()) {
         throw new FailedException(path + " has no quota: see 'ashlar quota list'");
       }
       connection.fs().quotas().set(directory, 0, 0);

@@ -4,7 +4,6 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.SnapshotStreams;
 import dev.ashlar.client.Paths;
@@ -16,7 +15,7 @@ import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar receive}: applies a stream to a directory. */
 @NullMarked
-public final class ReceiveCommand extends DescribedCommand {
+public final class ReceiveCommand extends FileCommand {
   public ReceiveCommand() {
     super(
         "receive [--force] DIR <STREAM",
@@ -27,11 +26,6 @@ public final class ReceiveCommand extends DescribedCommand {
         stream, DIR returns to its earlier state.
         """,
         "bin/ashlar receive /projects < monday.stream");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override

@@ -6,7 +6,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
@@ -26,7 +25,7 @@ import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** rm: removes files and trees. */
-public final class RmCommand extends DescribedCommand {
+public final class RmCommand extends FileCommand {
   private static final int PARALLEL = 64;
 
   /** Longer paths are slow to resolve, and the masters refuse very long ones. */
@@ -45,11 +44,6 @@ public final class RmCommand extends DescribedCommand {
   }
 
   @Override
-  public boolean takesFileNames() {
-    return true;
-  }
-
-  @Override
   public Options options() {
     return Connection.options()
         .addOption("r", "recursive", false, "remove directories and their contents")
@@ -58,10 +52,9 @@ public final class RmCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> paths = in.operands(in.has("f") ? 0 : 1, Integer.MAX_VALUE, "at least one REMOTE");
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    List<String> paths =
+        CommandOptions.remotes(
+            in.operands(in.has("f") ? 0 : 1, Integer.MAX_VALUE, "at least one REMOTE"));
     if (paths.isEmpty()) {
       return ExitCode.GOOD;
     }

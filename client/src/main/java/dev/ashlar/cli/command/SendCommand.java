@@ -3,7 +3,6 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.SnapshotOperand;
 import dev.ashlar.cli.transfer.SnapshotStreams;
@@ -15,7 +14,7 @@ import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar send}: writes a snapshot of a directory as a stream. */
 @NullMarked
-public final class SendCommand extends DescribedCommand {
+public final class SendCommand extends FileCommand {
   public SendCommand() {
     super(
         "send DIR@NAME [--since OLD] >STREAM",
@@ -26,11 +25,6 @@ public final class SendCommand extends DescribedCommand {
         """,
         "bin/ashlar send /projects@monday > monday.stream",
         "bin/ashlar send /projects@tuesday --since monday | ssh site2 ashlar receive /projects");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override

@@ -1,12 +1,10 @@
 package dev.ashlar.cli.command;
 
-import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.Times;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteNames;
@@ -24,18 +22,13 @@ import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar stat}: shows a file's attributes, policy and block locations. */
-public final class StatCommand extends DescribedCommand {
+public final class StatCommand extends FileCommand {
   public StatCommand() {
     super(
         "stat [-L] [--json] [--stale] REMOTE...",
         "show attributes, policy, chunks and block locations",
         "",
         "bin/ashlar stat /docs/report.pdf");
-  }
-
-  @Override
-  public boolean takesFileNames() {
-    return true;
   }
 
   @Override
@@ -48,10 +41,8 @@ public final class StatCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> paths = in.operands(1, Integer.MAX_VALUE, "at least one REMOTE");
-    for (String path : paths) {
-      CommandOptions.remote(path);
-    }
+    List<String> paths =
+        CommandOptions.remotes(in.operands(1, Integer.MAX_VALUE, "at least one REMOTE"));
     try (Connection connection = Connection.open(in);
         Json.ArrayWriter json = JsonOutput.open(in)) {
       OperandRunner each = new OperandRunner(in, name());
@@ -59,7 +50,7 @@ public final class StatCommand extends DescribedCommand {
         each.run(
             path, () -> show(connection.fs(), connection.names(in.has("stale")), path, in, json));
       }
-      return each.failed() ? ExitCode.FAILED : ExitCode.GOOD;
+      return each.exitCode();
     }
   }
 

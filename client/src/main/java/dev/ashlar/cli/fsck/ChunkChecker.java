@@ -20,12 +20,9 @@ import org.jspecify.annotations.Nullable;
  * a suspected fault is confirmed with the leader and the block's server. Not thread-safe.
  */
 @NullMarked
-final class ChunkChecker {
+record ChunkChecker(FsckCluster cluster, DiskListings listings) {
   /** The maximum number of attempts to check a chunk that keeps changing. */
   static final int MAX_ATTEMPTS = 5;
-
-  private final FsckCluster cluster;
-  private final DiskListings listings;
 
   /** A block that cannot be used. */
   private record Fault(int block, Problem.Kind kind, String detail, boolean gone) {
@@ -43,11 +40,6 @@ final class ChunkChecker {
     static Fault unreachable(int block) {
       return new Fault(block, Problem.Kind.DEGRADED, "the block's disk is unreachable", false);
     }
-  }
-
-  ChunkChecker(FsckCluster cluster, DiskListings listings) {
-    this.cluster = cluster;
-    this.listings = listings;
   }
 
   /** Marks the chunk's blocks as referenced, and returns its confirmed problems. */

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.fsck;
 
 import dev.ashlar.cli.Program;
+import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
@@ -17,8 +18,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,18 +37,10 @@ final class StripeVerifier {
   }
 
   private final Source source;
-  private final Map<String, ErasureCode> codes = new ConcurrentHashMap<>();
+  private final CodeCache codes = new CodeCache();
 
   StripeVerifier(Source source) {
     this.source = source;
-  }
-
-  private static ErasureCode code(Policy p) {
-    return switch (p.kind()) {
-      case RS -> ErasureCode.reedSolomon(p.k(), p.m());
-      case XOR -> ErasureCode.xor(p.k());
-      case MIRROR -> ErasureCode.mirror(p.width());
-    };
   }
 
   /**
@@ -60,7 +51,7 @@ final class StripeVerifier {
    */
   List<String> verify(String policyText, ChunkPlace c) throws AshlarException {
     Policy policy = Policy.parse(policyText);
-    ErasureCode code = codes.computeIfAbsent(policyText, _ -> code(policy));
+    ErasureCode code = codes.of(policy);
     List<String> problems = new ArrayList<>();
     Block[] blocks = new Block[policy.width()];
     for (int i = 0; i < blocks.length; i++) {
@@ -138,6 +129,15 @@ final class StripeVerifier {
       crcs = new int[BlockLayout.slices(length)];
     }
 
+    private String name() {
+      return "block "
+          + index
+          + " on "
+          + place().server()
+          + ", disk "
+          + Long.toHexString(place().disk());
+    }
+
     private BlockPlace place() {
       return chunk.blocks().get(index);
     }
@@ -166,15 +166,7 @@ final class StripeVerifier {
           throw e;
         }
         failed = true;
-        problems.add(
-            "block "
-                + index
-                + " on "
-                + place().server()
-                + ", disk "
-                + Long.toHexString(place().disk())
-                + ": "
-                + Program.explain(e));
+        problems.add(name() + ": " + Program.explain(e));
         return false;
       }
     }
@@ -210,14 +202,7 @@ final class StripeVerifier {
       if (length > 0
           && !failed
           && Checksums.root(crcs, crcs.length, length) != chunk.roots()[index]) {
-        problems.add(
-            "block "
-                + index
-                + " on "
-                + place().server()
-                + ", disk "
-                + Long.toHexString(place().disk())
-                + " holds bytes other than the writer committed");
+        problems.add(name() + " holds bytes other than the writer committed");
       }
     }
   }

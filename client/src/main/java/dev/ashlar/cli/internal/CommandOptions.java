@@ -1,11 +1,13 @@
 package dev.ashlar.cli.internal;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.Policy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.util.List;
 import org.apache.commons.cli.Option;
 
 /** Helpers that declare options and validate common operands. */
@@ -33,6 +35,22 @@ public final class CommandOptions {
       throw new UsageException("The path is empty: use '/' for the root directory");
     }
     return operand;
+  }
+
+  public static List<String> remotes(List<String> operands) throws UsageException {
+    for (String operand : operands) {
+      remote(operand);
+    }
+    return operands;
+  }
+
+  /** Refuses to copy or move several sources to one name. */
+  public static void requireDirectory(List<String> sources, String target, boolean isDirectory)
+      throws FailedException {
+    if (sources.size() > 1 && !isDirectory) {
+      throw new FailedException(
+          "With several sources, the target " + target + " must be an existing directory");
+    }
   }
 
   /** The canonical form of --policy, or empty if it was not given. */

@@ -232,10 +232,7 @@ public final class Get implements AutoCloseable {
         Libc.symlink(text, fresh); // Path drops trailing and repeated slashes
       }
       LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
-      Files.move(
-          fresh, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-      temporary.finished(fresh);
-      changed.add(target.resolveSibling("."));
+      publish(fresh, target);
     } finally {
       temporary.discard(fresh);
     }
@@ -280,10 +277,7 @@ public final class Get implements AutoCloseable {
         }
         out.force(true);
       }
-      Files.move(
-          fresh, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-      temporary.finished(fresh);
-      changed.add(target.resolveSibling("."));
+      publish(fresh, target);
     } finally {
       temporary.discard(fresh);
     }
@@ -346,6 +340,12 @@ public final class Get implements AutoCloseable {
     if (NodeType.of(attr).isSpecial()) {
       throw new FailedException(path + " is a special file; copy it through a mount");
     }
+  }
+
+  private void publish(Path fresh, Path target) throws IOException {
+    Files.move(fresh, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    temporary.finished(fresh);
+    changed.add(target.resolveSibling("."));
   }
 
   private static void requireFile(Attr attr, String path) throws IOException {

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.protocol.message.TypedError;
+import java.util.Optional;
 
 /** Compares the result of a whole command with a quota. The masters check only each step. */
 public final class QuotaLimits {
@@ -60,5 +61,13 @@ public final class QuotaLimits {
               "")
           .exception();
     }
+  }
+
+  /** The quota that is set on a directory itself. */
+  public static Optional<TreeReply.Quota> own(AshlarFileSystem fs, long directory)
+      throws AshlarException {
+    return fs.quotas().usage(directory, false).quotas().stream()
+        .filter(quota -> quota.directory() == directory)
+        .findFirst();
   }
 }

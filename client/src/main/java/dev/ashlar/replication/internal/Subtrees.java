@@ -110,7 +110,10 @@ public final class Subtrees {
    */
   public static boolean isInPlace(Attr directory, Calls.Call<Attr, AshlarException> lookup)
       throws AshlarException {
-    Attr found = Calls.orNull(lookup, ErrorCode.NOT_FOUND, ErrorCode.NOT_DIRECTORY);
-    return found != null && found.inode() == directory.inode();
+    return Calls.orElse(
+        () -> lookup.run().inode() == directory.inode(),
+        false,
+        ErrorCode.NOT_FOUND,
+        ErrorCode.NOT_DIRECTORY);
   }
 }

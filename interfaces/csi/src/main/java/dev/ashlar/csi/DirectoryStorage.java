@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.QuotaLimits;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Map;
@@ -42,10 +43,7 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
     return found == null
         ? OptionalLong.empty()
         : OptionalLong.of(
-            fs.quotas().usage(found.inode(), false).quotas().stream()
-                .filter(quota -> quota.directory() == found.inode())
-                .mapToLong(TreeReply.Quota::maxBytes)
-                .sum());
+            QuotaLimits.own(fs, found.inode()).map(TreeReply.Quota::maxBytes).orElse(0L));
   }
 
   @Override
@@ -81,11 +79,7 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   @Override
   public void grow(Id volume, long bytes) throws AshlarException {
     long directory = inode(volume);
-    long files =
-        fs.quotas().usage(directory, false).quotas().stream()
-            .filter(quota -> quota.directory() == directory)
-            .mapToLong(TreeReply.Quota::maxFiles)
-            .sum();
+    long files = QuotaLimits.own(fs, directory).map(TreeReply.Quota::maxFiles).orElse(0L);
     fs.quotas().set(directory, bytes, files);
   }
 

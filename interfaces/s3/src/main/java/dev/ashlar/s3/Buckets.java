@@ -7,6 +7,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.replication.internal.QuotaLimits;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.Uris;
@@ -147,8 +148,7 @@ record Buckets(Storage storage) {
   private boolean isConfigured(Attr directory) throws IOException {
     AshlarFileSystem fs = storage.fs();
     return !directory.policy().isEmpty()
-        || fs.quotas().usage(directory.inode(), false).quotas().stream()
-            .anyMatch(quota -> quota.directory() == directory.inode())
+        || QuotaLimits.own(fs, directory.inode()).isPresent()
         || fs.snapshots().schedules().stream()
             .anyMatch(schedule -> schedule.directory() == directory.inode());
   }

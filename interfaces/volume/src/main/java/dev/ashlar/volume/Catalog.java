@@ -74,12 +74,7 @@ final class Catalog {
 
   /** Like {@link #find}, but does not follow a symbolic link. */
   Optional<Attr> entry(VolumeName name) throws AshlarException {
-    try {
-      return Optional.of(fs.lookup(directory(), name.toString()));
-    } catch (AshlarException e) {
-      rethrowUnlessMissing(e);
-      return Optional.empty();
-    }
+    return ifPresent(() -> fs.lookup(directory(), name.toString()));
   }
 
   /** Like {@link #find}, but a snapshot may also be one of a directory above the logs. */
@@ -160,12 +155,7 @@ final class Catalog {
   }
 
   private Optional<Attr> resolve(String path) throws AshlarException {
-    try {
-      return Optional.of(fs.resolve(path).attr());
-    } catch (AshlarException e) {
-      rethrowUnlessMissing(e);
-      return Optional.empty();
-    }
+    return ifPresent(() -> fs.resolve(path).attr());
   }
 
   /** The entries whose names continue {@code prefix}, in order. */
@@ -278,12 +268,7 @@ final class Catalog {
   }
 
   Optional<String> attribute(long inode, String name) throws AshlarException {
-    try {
-      return Optional.of(new String(fs.getxattr(inode, name), StandardCharsets.UTF_8));
-    } catch (AshlarException e) {
-      rethrowUnlessMissing(e);
-      return Optional.empty();
-    }
+    return ifPresent(() -> new String(fs.getxattr(inode, name), StandardCharsets.UTF_8));
   }
 
   void setAttribute(long inode, String name, String value) throws AshlarException {
@@ -300,9 +285,12 @@ final class Catalog {
     }
   }
 
-  private static void rethrowUnlessMissing(AshlarException e) throws AshlarException {
-    if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NO_ATTRIBUTE) {
-      throw e;
-    }
+  private static <T> Optional<T> ifPresent(Calls.Call<T, AshlarException> call)
+      throws AshlarException {
+    return Calls.orElse(
+        () -> Optional.of(call.run()),
+        Optional.empty(),
+        ErrorCode.NOT_FOUND,
+        ErrorCode.NO_ATTRIBUTE);
   }
 }

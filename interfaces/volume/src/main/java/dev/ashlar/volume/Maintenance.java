@@ -3,6 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import java.util.ArrayList;
@@ -44,12 +45,6 @@ final class Maintenance {
   private long lastFlushNs;
   private long lastRefreshNs;
   private long lastDefragmentNs;
-
-  @FunctionalInterface
-  private interface Step {
-    /** Returns whether there may be more to do at once. */
-    boolean run() throws AshlarException;
-  }
 
   Maintenance(
       Catalog catalog,
@@ -135,7 +130,9 @@ final class Maintenance {
     lastRefreshNs = world.nanoTime();
   }
 
-  private void repeat(String activity, Step step, World.Signal wake, long pollNs) {
+  /** Runs a step, which returns whether there may be more to do at once, until the end. */
+  private void repeat(
+      String activity, Calls.Call<Boolean, AshlarException> step, World.Signal wake, long pollNs) {
     boolean failing = false;
     while (!stopped && !log.isFenced()) {
       boolean more = false;

@@ -2,9 +2,11 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
+import dev.ashlar.volume.engine.WriteThrough;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
@@ -54,11 +56,6 @@ final class SharedVolume implements BlockDevice {
     T run(BlockDevice device) throws AshlarException;
   }
 
-  @FunctionalInterface
-  private interface Change {
-    void applyTo(BlockDevice device) throws AshlarException;
-  }
-
   /**
    * @param revoked completed with a reason, by this object or its owner, to end all I/O
    */
@@ -104,11 +101,7 @@ final class SharedVolume implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    var _ =
-        query(device -> {
-          device.read(offset, target);
-          return true;
-        });
+    var _ = query(device -> Calls.asCall(() -> device.read(offset, target)).run());
   }
 
   @Override
@@ -144,7 +137,7 @@ final class SharedVolume implements BlockDevice {
     change(device -> device.trim(offset, length));
   }
 
-  private void change(Change change) throws AshlarException {
+  private void change(WriteThrough.Change<AshlarException> change) throws AshlarException {
     while (true) {
       AttachedVolume current = requireWriter();
       try {

@@ -4,7 +4,6 @@ import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.OutputStream;
@@ -47,11 +46,7 @@ public final class BackupUpload extends OutputStream {
   }
 
   public void keep(long backup, RecoveryReply.BackupInfo info) throws AshlarException {
-    services
-        .masters()
-        .query(
-            new RecoveryRequest.KeepBackup(backup, file.fsync().inode(), info),
-            MasterReply.Done.class);
+    services.masters().confirm(new RecoveryRequest.KeepBackup(backup, file.fsync().inode(), info));
   }
 
   /** Discards the file unless it was kept. */

@@ -10,10 +10,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,10 +53,7 @@ public final class Reencoder {
   public static Attr setPolicy(ClientServices services, long inode, String policy)
       throws AshlarException {
     services.level().requireExtents("Changing the policy of a file");
-    return services
-        .masters()
-        .submit(new ExtentCommand.SetFilePolicy(inode, policy), MasterReply.AttrReply.class)
-        .attr();
+    return services.masters().change(new ExtentCommand.SetFilePolicy(inode, policy));
   }
 
   /** Returns once no file has data under another policy. Skips files that are deleted meanwhile. */
@@ -71,11 +65,7 @@ public final class Reencoder {
     List<Attr> files = new ArrayList<>();
     for (long inode : inodes) {
       try {
-        Attr file =
-            services
-                .masters()
-                .query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class)
-                .attr();
+        Attr file = services.masters().getattr(inode);
         boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
         files.add(alreadySet ? file : setPolicy(services, inode, policy));
       } catch (AshlarException e) {
@@ -153,10 +143,7 @@ public final class Reencoder {
     long bytes = 0;
     for (long inode : inodes) {
       try {
-        ExtentReply.FileUsage file =
-            services
-                .masters()
-                .query(new ExtentRequest.GetUsage(inode), ExtentReply.FileUsage.class);
+        ExtentReply.FileUsage file = services.masters().usage(inode);
         if (!CodeCache.policy(file.attr().policy()).equals(policy)) {
           throw new AshlarException(
               ErrorCode.CONFLICT,

@@ -278,11 +278,7 @@ public final class WriteBack {
       if (node != null && node.external && command instanceof Command.HardLink) {
         Objects.requireNonNull(delegation)
             .awaitCommitted(node.inode()); // only the masters know its size
-        return files.current(
-            services
-                .masters()
-                .query(new MasterRequest.GetAttr(node.inode()), MasterReply.AttrReply.class)
-                .attr());
+        return files.current(services.masters().getattr(node.inode()));
       }
       if (node != null) {
         return node.attr;
@@ -483,7 +479,7 @@ public final class WriteBack {
       throw e;
     }
     try {
-      services.masters().submit(new PosixCommand.ReturnDelegation(d.hold), MasterReply.Done.class);
+      services.masters().run(new PosixCommand.ReturnDelegation(d.hold));
     } catch (AshlarException e) {
       drop(d); // a late return must not end a later delegation
       throw e;

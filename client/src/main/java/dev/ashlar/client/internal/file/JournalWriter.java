@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -134,9 +133,7 @@ final class JournalWriter {
         replicate(journal, record);
         if (records == 0) {
           // A replica cannot tell the first record of a new journal from that of a deleted one.
-          services
-              .masters()
-              .query(new JournalRequest.ConfirmJournal(journal.chunk()), MasterReply.Done.class);
+          services.masters().confirm(new JournalRequest.ConfirmJournal(journal.chunk()));
         }
         records++;
         durable = true;

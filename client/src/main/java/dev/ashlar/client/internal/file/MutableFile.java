@@ -13,8 +13,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -280,11 +278,7 @@ public final class MutableFile implements WritableFile {
       // This commit lacks the journaled changes. Asking for the attributes makes the leader fold
       // them.
       journal.stop();
-      publisher.reload(
-          services
-              .masters()
-              .query(new MasterRequest.GetAttr(lease.inode()), MasterReply.AttrReply.class)
-              .attr());
+      publisher.reload(services.masters().getattr(lease.inode()));
     }
     publisher.publishHoles(holes);
   }

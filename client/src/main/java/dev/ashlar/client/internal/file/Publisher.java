@@ -27,8 +27,6 @@ import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
-import dev.ashlar.protocol.message.ExtentRequest;
-import dev.ashlar.protocol.message.MasterReply;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
@@ -192,10 +190,7 @@ final class Publisher implements AutoCloseable {
       if (e.code() != ErrorCode.CONFLICT) {
         throw e;
       }
-      ExtentReply.FileUsage current =
-          services
-              .masters()
-              .query(new ExtentRequest.GetUsage(lease.inode()), ExtentReply.FileUsage.class);
+      ExtentReply.FileUsage current = services.masters().usage(lease.inode());
       if (rejectedFlush(commit.snapshot(), e) != null
           || current.attr().version() == commit.target().baseVersion()) {
         pending.endSnapshot(commit.snapshot());
@@ -351,7 +346,7 @@ final class Publisher implements AutoCloseable {
               i,
               part(chunks, i, ExtentCommand.MAX_CHUNKS),
               part(edits, i, ExtentCommand.MAX_EDITS));
-      services.masters().submit(stage, MasterReply.Done.class);
+      services.masters().run(stage);
     }
     CommitFiles.Leased target = lease.target(attr.version(), release);
     CommitFiles.File file =

@@ -3,11 +3,10 @@ package dev.ashlar.client.internal.file;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -25,26 +24,12 @@ public final class SetIdBits {
         || (file.mode() & (Attrs.SET_UID | Attrs.SET_GID)) == 0) {
       return file;
     }
-    Attr now =
-        services
-            .masters()
-            .query(new MasterRequest.GetAttr(file.inode()), MasterReply.AttrReply.class)
-            .attr();
+    Attr now = services.masters().getattr(file.inode());
     int mode = Attrs.withoutSetId(now.mode(), now.gid() == services.config().gid());
-    try {
-      return mode == now.mode()
-          ? now
-          : services
-              .masters()
-              .submit(
-                  new Command.SetAttr(file.inode(), Command.SetAttr.MODE, mode, 0, 0, 0, 0),
-                  MasterReply.AttrReply.class)
-              .attr();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.PERMISSION) {
-        throw e;
-      }
-      return now; // the masters know more of the user's groups, and decide at the commit
-    }
+    Command clear = new Command.SetAttr(file.inode(), Command.SetAttr.MODE, mode, 0, 0, 0, 0);
+    // If refused, the masters know more of the user's groups, and decide at the commit.
+    return mode == now.mode()
+        ? now
+        : Calls.orElse(() -> services.masters().change(clear), now, ErrorCode.PERMISSION);
   }
 }

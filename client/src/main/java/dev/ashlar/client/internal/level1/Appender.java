@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
-import dev.ashlar.protocol.message.MasterReply;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -190,7 +189,7 @@ final class Appender implements PutWriter {
   }
 
   private void submit(Command command) throws AshlarException {
-    attr = services.masters().submit(command, MasterReply.AttrReply.class).attr();
+    attr = services.masters().change(command);
   }
 
   private void run(Calls.Action<AshlarException> step) throws AshlarException {

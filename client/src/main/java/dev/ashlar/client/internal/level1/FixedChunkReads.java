@@ -66,8 +66,7 @@ final class FixedChunkReads implements MasterClient.Fallback {
       throws AshlarException {
     int first = 0;
     if (offset > 0) {
-      Attr attr =
-          masters.query(new MasterRequest.GetAttr(inode), MasterReply.AttrReply.class).attr();
+      Attr attr = masters.getattr(inode);
       first = Math.toIntExact(offset / CodeCache.policy(attr.policy()).chunkBytes());
     }
     return masters.query(

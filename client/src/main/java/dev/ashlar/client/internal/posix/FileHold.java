@@ -7,7 +7,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.Hold;
@@ -84,7 +83,7 @@ final class FileHold {
       }
       if (freeing && hold != null && services.level().atLeast(FeatureLevel.LEASE_BREAKING)) {
         PosixCommand urge = new PosixCommand.UrgeRecall(hold, inode);
-        services.masters().submit(urge, MasterReply.Done.class);
+        services.masters().run(urge);
       }
       if (services.world().nanoTime() - deadlineNs >= 0) {
         throw new AshlarException(
@@ -124,8 +123,7 @@ final class FileHold {
   void release(long epoch) throws AshlarException {
     usedEpoch = Math.max(usedEpoch, epoch);
     Command release = new Command.ReleaseLease(inode, epoch);
-    Calls.attempt(
-        () -> services.masters().submit(release, MasterReply.Done.class), ErrorCode.LEASE_LOST);
+    Calls.attempt(() -> services.masters().run(release), ErrorCode.LEASE_LOST);
   }
 
   /** Ends the hold and its write lease soon, without waiting. */

@@ -5,10 +5,10 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeReply;
@@ -88,7 +88,7 @@ public final class NodeQueries {
         throw e;
       }
       return new NodeReply.Answer(
-          null, new ErrorReply(e.code(), String.valueOf(e.getMessage())), staleLinks, List.of());
+          null, new ErrorReply(e.code(), e.getMessage()), staleLinks, List.of());
     }
   }
 
@@ -109,23 +109,14 @@ public final class NodeQueries {
     if (fact != null && fact.details.version() == file.version()) {
       return fact.details.allocatedBytes();
     }
-    try {
-      ExtentReply.FileUsage usage =
-          services
-              .masters()
-              .query(new ExtentRequest.GetUsage(file.inode()), ExtentReply.FileUsage.class);
-      if (usage.attr().version() != file.version()) {
-        return file.size();
-      }
-      long bytes = usage.usage().allocatedBytes();
-      rememberAllocated(file, bytes);
-      return bytes;
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
+    ExtentReply.FileUsage usage =
+        Calls.orNull(() -> services.masters().usage(file.inode()), ErrorCode.NOT_FOUND);
+    if (usage == null || usage.attr().version() != file.version()) {
       return file.size();
     }
+    long bytes = usage.usage().allocatedBytes();
+    rememberAllocated(file, bytes);
+    return bytes;
   }
 
   public synchronized void rememberAllocated(Attr file, long bytes) {

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -140,9 +139,7 @@ public final class OpenFileTable {
   private void recordRights(SharedFile file, boolean writable) throws AshlarException {
     if (file.isHeld()) {
       int rights = writable ? SecurityRequest.CheckAccess.WRITE : SecurityRequest.CheckAccess.READ;
-      services
-          .masters()
-          .query(new SecurityRequest.CheckAccess(file.inode(), rights), MasterReply.Done.class);
+      services.masters().confirm(new SecurityRequest.CheckAccess(file.inode(), rights));
     } else if (!writable) {
       // A read-only cluster grants no holds. The read checks the permission itself.
       Calls.attempt(file::retain, ErrorCode.PERMISSION);

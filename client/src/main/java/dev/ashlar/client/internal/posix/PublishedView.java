@@ -11,7 +11,6 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import java.util.Objects;
@@ -73,7 +72,7 @@ final class PublishedView {
 
   void refresh(MasterRequest query) throws AshlarException {
     try {
-      observe(services.masters().query(query, MasterReply.AttrReply.class).attr());
+      observe(services.masters().attr(query));
     } catch (AshlarException e) {
       keepIfDeleted(e);
     }
@@ -107,11 +106,7 @@ final class PublishedView {
   private Optional<Attr> lastAttr() throws AshlarException {
     try {
       return services.level().atLeast(FeatureLevel.NODE_QUERIES)
-          ? Optional.of(
-              services
-                  .masters()
-                  .query(new NodeRequest.GetDeleted(inode), MasterReply.AttrReply.class)
-                  .attr())
+          ? Optional.of(services.masters().attr(new NodeRequest.GetDeleted(inode)))
           : Optional.empty();
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {

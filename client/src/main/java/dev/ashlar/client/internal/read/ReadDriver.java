@@ -12,7 +12,6 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ChunkRequest.ReadBlocks;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.ByteBuf;
@@ -61,7 +60,7 @@ final class ReadDriver implements AutoCloseable {
   private void send(List<BlockRequest> requests) {
     for (BlockRequest request : requests) {
       services.hedges().credit();
-      services.stats().countRead();
+      services.stats().blockReads().increment();
       // A server builds the reply for a range token by itself.
       if (request.length() > ReadBlocks.MAX_BYTES
           || request.range().place().token().rights() == BlockToken.READ_RANGES
@@ -127,7 +126,7 @@ final class ReadDriver implements AutoCloseable {
 
   private void finished(RangeRead range) {
     if (range.decodedBlocks() > 0) {
-      services.stats().countDecode();
+      services.stats().decodedRanges().increment();
     }
     long now = services.world().nanoTime();
     for (BlockRequest request : range.requests()) {
@@ -178,7 +177,7 @@ final class ReadDriver implements AutoCloseable {
             && !request.late()
             && isLate(request, nowNs)) {
           request.markLate();
-          services.stats().countHedge();
+          services.stats().hedgedReads().increment();
           changed = true;
         }
       }
@@ -308,7 +307,7 @@ final class ReadDriver implements AutoCloseable {
       request.complete(whole);
     } else {
       whole.release();
-      services.stats().countCorruptBlock();
+      services.stats().corruptBlocks().increment();
       report(request, "A reader got bytes that do not match their checksums");
       request.failPermanently("on " + request.place().server() + " does not match its checksums");
     }
@@ -343,7 +342,7 @@ final class ReadDriver implements AutoCloseable {
             "ashlar-client-report",
             () -> {
               try {
-                services.masters().query(bad, MasterReply.Done.class);
+                services.masters().confirm(bad);
               } catch (AshlarException e) {
                 // The scrub will find it too.
               }

@@ -235,10 +235,7 @@ public final class ClientLease implements AutoCloseable {
     }
     World world = services.world();
     Calls.Action<AshlarException> end =
-        () ->
-            services
-                .masters()
-                .submit(new PosixCommand.CloseClientLease(last), MasterReply.Done.class);
+        () -> services.masters().run(new PosixCommand.CloseClientLease(last));
     try {
       var _ =
           Detached.await(

@@ -19,28 +19,4 @@ public record Counters(
         new LongAdder(),
         new LongAdder());
   }
-
-  public void countRead() {
-    blockReads.increment();
-  }
-
-  public void countHedge() {
-    hedgedReads.increment();
-  }
-
-  public void countDecode() {
-    decodedRanges.increment();
-  }
-
-  public void countCorruptBlock() {
-    corruptBlocks.increment();
-  }
-
-  public void countDroppedBlock() {
-    givenUpBlocks.increment();
-  }
-
-  public void countRestart() {
-    restartedChunks.increment();
-  }
 }

@@ -91,7 +91,7 @@ public final class Lease implements AutoCloseable {
   public void release() throws AshlarException {
     if (held.getAndSet(false)) {
       services.keepAlive().dropLease(epoch);
-      services.masters().submit(new Command.ReleaseLease(inode, epoch), MasterReply.Done.class);
+      services.masters().run(new Command.ReleaseLease(inode, epoch));
     }
   }
 

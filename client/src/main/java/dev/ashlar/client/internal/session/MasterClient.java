@@ -6,7 +6,10 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Backoff;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -151,6 +154,37 @@ public final class MasterClient implements AutoCloseable {
   public <T extends MasterReply> T submitUntilDecided(Command command, Class<T> expected)
       throws AshlarException {
     return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE));
+  }
+
+  /** Submits a command without a result. */
+  public void run(Command command) throws AshlarException {
+    submit(command, MasterReply.Done.class);
+  }
+
+  /** Submits a command that returns the changed attributes. */
+  public Attr change(Command command) throws AshlarException {
+    return submit(command, MasterReply.AttrReply.class).attr();
+  }
+
+  /** Sends a query that either succeeds or fails. */
+  public void confirm(MasterRequest request) throws AshlarException {
+    query(request, MasterReply.Done.class);
+  }
+
+  public Attr attr(MasterRequest request) throws AshlarException {
+    return query(request, MasterReply.AttrReply.class).attr();
+  }
+
+  public Attr getattr(long inode) throws AshlarException {
+    return attr(new MasterRequest.GetAttr(inode));
+  }
+
+  public Attr lookup(long parent, String name) throws AshlarException {
+    return attr(new MasterRequest.Lookup(parent, name));
+  }
+
+  public ExtentReply.FileUsage usage(long inode) throws AshlarException {
+    return query(new ExtentRequest.GetUsage(inode), ExtentReply.FileUsage.class);
   }
 
   public boolean isClosed() {

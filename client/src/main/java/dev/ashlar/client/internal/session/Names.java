@@ -5,8 +5,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MasterRequest;
 import java.util.stream.Collectors;
 
 /** Helpers for the names that commits give. */
@@ -28,9 +26,9 @@ public final class Names {
     try {
       long directory = name.parent();
       for (String child : name.directories()) {
-        directory = lookup(masters, directory, child).inode();
+        directory = masters.lookup(directory, child).inode();
       }
-      Attr old = lookup(masters, directory, name.name());
+      Attr old = masters.lookup(directory, name.name());
       return old.links() == 1 ? old.size() : 0;
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.NOT_DIRECTORY) {
@@ -40,19 +38,12 @@ public final class Names {
     }
   }
 
-  private static Attr lookup(MasterClient masters, long directory, String name)
-      throws AshlarException {
-    return masters
-        .query(new MasterRequest.Lookup(directory, name), MasterReply.AttrReply.class)
-        .attr();
-  }
-
   /** The deepest directory of a name that exists now, from which a new file inherits. */
   public static long existingDirectory(MasterClient masters, Name name) throws AshlarException {
     long directory = name.parent();
     try {
       for (String child : name.directories()) {
-        directory = lookup(masters, directory, child).inode();
+        directory = masters.lookup(directory, child).inode();
       }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {

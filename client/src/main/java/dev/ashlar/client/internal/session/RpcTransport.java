@@ -16,11 +16,6 @@ public final class RpcTransport implements Transport {
   private final RpcSender sender;
   private final Runnable close;
 
-  /** Over plain TCP. */
-  public RpcTransport(String name, Role expected) {
-    this(name, expected, null);
-  }
-
   /** With mutual TLS if there are credentials. */
   public RpcTransport(String name, Role expected, @Nullable Credentials credentials) {
     RpcClient client = new RpcClient(name, expected, credentials);

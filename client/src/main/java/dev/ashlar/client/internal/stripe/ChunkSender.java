@@ -301,7 +301,7 @@ final class ChunkSender implements AutoCloseable {
   private void dropServer(
       ChunkWrite chunk, BlockStream stream, String reason, boolean serverInTrouble) {
     chunk.fail(stream, reason);
-    services.stats().countDroppedBlock();
+    services.stats().givenUpBlocks().increment();
     if (serverInTrouble) {
       services.writeHealth().recordFailure(stream.place().server());
     }
@@ -438,7 +438,7 @@ final class ChunkSender implements AutoCloseable {
       Waits.sleep(
           services.world(), RESTART_PAUSE_MS << Math.min(chunk.restarts(), MAX_RESTARTS - 1));
     }
-    services.stats().countRestart();
+    services.stats().restartedChunks().increment();
     chunk.restart(chooseOtherGroup(chunk));
     dropAvoidedServers(chunk);
   }

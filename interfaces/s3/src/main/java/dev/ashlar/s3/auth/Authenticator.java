@@ -29,7 +29,7 @@ import org.jspecify.annotations.NullMarked;
  * Checks Signature Version 4 in headers, queries and forms. Any region is accepted. Thread-safe.
  */
 @NullMarked
-public final class Authenticator {
+public record Authenticator(KeyCache keys, InstantSource clock) {
   static final String PAYLOAD_HEADER = "x-amz-content-sha256";
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
 
@@ -45,14 +45,6 @@ public final class Authenticator {
   /** The JavaScript SDK puts the CRC of an empty body into every presigned upload. */
   private static final Map.Entry<String, String> PLACEHOLDER =
       Map.entry("x-amz-checksum-crc32", "AAAAAA==");
-
-  private final KeyCache keys;
-  private final InstantSource clock;
-
-  public Authenticator(KeyCache keys, InstantSource clock) {
-    this.keys = keys;
-    this.clock = clock;
-  }
 
   /** The x-amz- parameters of a presigned URL become headers of the request. */
   public Signature authenticate(Request request) throws IOException {

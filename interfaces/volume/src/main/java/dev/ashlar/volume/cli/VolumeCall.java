@@ -5,10 +5,10 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -114,12 +114,7 @@ public final class VolumeCall implements AutoCloseable {
 
   /** Empty for the default policy. */
   String policy() throws UsageException {
-    String text = in.text("policy");
-    try {
-      return text == null ? "" : Policy.parse(text).toString();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--policy: " + e.getMessage(), e);
-    }
+    return CommandOptions.policy(in);
   }
 
   static Path imagePath(String file) throws FailedException {

@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.RangeSet.Range;
 import java.nio.ByteBuffer;
@@ -28,12 +29,7 @@ public final class LenientReader implements BlockDevice {
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
     int length = target.remaining();
-    try {
-      device.read(offset, target);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.DATA_LOST) {
-        throw e;
-      }
+    if (!Calls.attempt(() -> device.read(offset, target), ErrorCode.DATA_LOST)) {
       long first = offset / BLOCK_BYTES;
       long blocks = Math.ceilDiv(offset + length, BLOCK_BYTES) - first;
       if (blocks > 1) {

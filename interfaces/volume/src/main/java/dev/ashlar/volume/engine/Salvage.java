@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
@@ -45,12 +46,9 @@ public final class Salvage {
     for (Range range : log.storedRanges()) {
       for (long at = range.start(); at < range.end(); at += buffer.capacity()) {
         int length = (int) Math.min(buffer.capacity(), range.end() - at);
-        try {
-          log.read(at, buffer.clear().limit(length));
-        } catch (AshlarException e) {
-          if (e.code() != ErrorCode.DATA_LOST) {
-            throw e;
-          }
+        long offset = at;
+        if (!Calls.attempt(
+            () -> log.read(offset, buffer.clear().limit(length)), ErrorCode.DATA_LOST)) {
           suspect.add(at, at + length);
         }
         progress.accept(length);

@@ -1,16 +1,15 @@
-package dev.ashlar.cli.command;
+package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.CompoundCommand;
 import java.io.IOException;
 import org.jspecify.annotations.NullMarked;
 
 /** A compound command whose released {@code run} does not declare InterruptedException. */
 @NullMarked
-abstract class ActionCommand extends CompoundCommand {
-  ActionCommand(String name, String summary, String details, String... examples) {
+public abstract class ActionCommand extends CompoundCommand {
+  protected ActionCommand(String name, String summary, String details, String... examples) {
     super(name, summary, details, examples);
   }
 
