@@ -20,25 +20,25 @@ class DurationsTest {
     "0s,0",
     "' 3 S ',3000"
   })
-  void reads(String text, long ms) {
+  void parsesValidText(String text, long ms) {
     assertEquals(Duration.ofMillis(ms), Durations.parse(text));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "5", "s", "-1s", "1 year", "1e3s", "99999999999s"})
-  void refuses(String text) {
+  void rejectsInvalidText(String text) {
     assertThrows(IllegalArgumentException.class, () -> Durations.parse(text));
   }
 
   @ParameterizedTest
   @ValueSource(
       longs = {0, 1, 999, 1_000, 15_000, 60_000, 90_000, 3_600_000, 86_400_000, 86_400_001})
-  void exactTextIsReadAsTheSame(long ms) {
+  void exactFormatRoundTrips(long ms) {
     assertEquals(ms, Durations.parse(Durations.exact(Duration.ofMillis(ms))).toMillis());
   }
 
   @Test
-  void shows() {
+  void formatsForHumans() {
     assertEquals("850 ms", Durations.human(Duration.ofMillis(850)));
     assertEquals("4.2 s", Durations.human(Duration.ofMillis(4_200)));
     assertEquals("3 m 20 s", Durations.human(Duration.ofSeconds(200)));

@@ -33,7 +33,7 @@ class JsonTest {
   }
 
   @Test
-  void keepsTheOrderOfMapsAndKnowsNull() {
+  void preservesMapOrderAndWritesNull() {
     Map<String, Object> map = new LinkedHashMap<>();
     map.put("z", 1.5);
     map.put("a", List.of());

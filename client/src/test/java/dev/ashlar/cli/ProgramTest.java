@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class ProgramTest {
   private final TestTerminal terminal = TestTerminal.create();
 
-  /** What the command does with its arguments. */
+  /** The action of the command under test. */
   @FunctionalInterface
   private interface Body {
     int run(Invocation in) throws UsageException, IOException;
@@ -70,7 +70,7 @@ class ProgramTest {
   private static final Body GOOD = in -> ExitCode.GOOD;
 
   @Test
-  void withoutArgumentsItHelps() {
+  void printsHelpWithoutArguments() {
     assertEquals(ExitCode.GOOD, run(GOOD));
     assertTrue(terminal.out().contains("probe          try things"), terminal::out);
   }
@@ -84,7 +84,7 @@ class ProgramTest {
   }
 
   @Test
-  void optionsMayStandBeforeAndAfterTheCommand() {
+  void acceptsOptionsBeforeAndAfterTheCommand() {
     Body body =
         in -> {
           assertEquals("here", in.text("cluster"));
@@ -156,7 +156,7 @@ class ProgramTest {
   }
 
   @Test
-  void aReaderThatWentAwayIsNotToldOf() {
+  void brokenPipePrintsNoError() {
     TestTerminal head = TestTerminal.failing("Broken pipe");
     assertEquals(141, print(head, ExitCode.GOOD));
     assertEquals("", head.err());

@@ -19,13 +19,13 @@ class SizesTest {
     "7b,7",
     "2MB,2097152"
   })
-  void reads(String text, long bytes) {
+  void parsesValidText(String text, long bytes) {
     assertEquals(bytes, Sizes.parse(text));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "k", "-1", "1x", "9000000p", "0x10"})
-  void refuses(String text) {
+  void rejectsInvalidText(String text) {
     assertThrows(IllegalArgumentException.class, () -> Sizes.parse(text));
   }
 
@@ -39,7 +39,7 @@ class SizesTest {
     "123456789,118 MiB",
     "9223372036854775807,8.00 EiB"
   })
-  void shows(long bytes, String text) {
+  void formatsForHumans(long bytes, String text) {
     assertEquals(text, Sizes.human(bytes));
   }
 }

@@ -8,7 +8,7 @@ import dev.ashlar.testing.Fuzz;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** What people may type: read as it was meant, or a sentence. */
+/** Any user input is either parsed correctly or rejected with a one-sentence error. */
 class TextFuzzTest {
   private static final String LETTERS = "0123456789.kmgtpbishd /-+e\u0000\u0661";
 
@@ -32,7 +32,7 @@ class TextFuzzTest {
 
   /** Whole days fit in what is kept, or are refused: never a shorter time than was meant. */
   @Test
-  void aDurationIsNeverAnotherOne() {
+  void durationIsParsedExactlyOrRejected() {
     for (long days = 1; days < 1_000_000_000L; days *= 7) {
       long meant = days;
       fuzz.give(

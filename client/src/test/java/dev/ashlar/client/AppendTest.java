@@ -263,7 +263,7 @@ class AppendTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void anAppendWhoseServerIsLostRewritesTheChunkElsewhere(boolean dead) throws Exception {
+  void appendRewritesTheChunkAfterAServerLoss(boolean dead) throws Exception {
     Policy policy = Policy.parse("rs-3-2-16k");
     try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width() + 1, policy);
         AshlarFileSystem fs = cluster.connect()) {
@@ -316,7 +316,7 @@ class AppendTest {
 
   /** Bytes of one version must not be followed by those of another, nor stand twice. */
   @Test
-  void aReadThatMeetsAnotherVersionStartsOver() throws Exception {
+  void readRestartsAfterAVersionChange() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k-64k");
     try (FakeCluster cluster = FakeCluster.withoutExtents(2, policy);
         AshlarFileSystem fs = cluster.connect()) {
@@ -383,7 +383,7 @@ class AppendTest {
 
   /** A new version ends the handle's reader, but not under those who read from it. */
   @Test
-  void aReadThatIsUnderWayOutlivesItsVersion() throws Exception {
+  void readInProgressSurvivesAVersionChange() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
     try (FakeCluster cluster = FakeCluster.withoutExtents(2, policy);
         AshlarFileSystem fs = cluster.connect()) {

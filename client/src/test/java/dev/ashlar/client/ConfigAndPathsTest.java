@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class ConfigAndPathsTest {
   @Test
-  void pathsAreNormal() {
+  void pathsAreNormalized() {
     assertEquals("/a/b", Paths.normalize("//a/./b/"));
     assertEquals("/", Paths.normalize(""));
     assertEquals("b", Paths.name("/a/b"));

@@ -29,7 +29,7 @@ public final class FakeCluster implements AutoCloseable {
   final FakeMasterState state;
   final List<RpcServer> masters = new ArrayList<>();
 
-  /** What a master fails with instead of answering, by request; null to answer. */
+  /** The error that a master returns for a request, or null to answer normally. */
   volatile Function<MasterRequest, @Nullable AshlarException> masterFault = request -> null;
 
   /** Whether the answer is lost after the request took effect. */

@@ -34,8 +34,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a master knows, as far as the client's content and sessions are concerned; names live in one
- * flat root directory. Refuses what breaks the contract.
+ * A master's state for the client's content and sessions; names live in one flat root directory.
+ * Refuses what breaks the contract.
  */
 final class FakeMasterState {
   /** A chunk, committed or staged. */

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 final class OpenReadersTest {
   @Test
-  void readersThatTakeTurnsDoNotFetchTheSameBytesAgainAndAgain() throws Exception {
+  void alternatingReadersDoNotRefetchData() throws Exception {
     byte[] content = FakeCluster.bytes(1, 1 << 20);
     try (FakeCluster cluster = new FakeCluster(3, Policy.parse("rs-2-1"));
         AshlarFileSystem fs =

@@ -51,7 +51,7 @@ class PackTest {
     return AshlarFileSystem.connect(cluster.config().withPacking(128 << 10, leastFiles));
   }
 
-  /** What many threads put is what is got, whoever it was packed with. */
+  /** Files from many threads read back intact, however they were packed. */
   @ParameterizedTest
   @CsvSource({
     "rs-3-2-16k,true",
@@ -161,7 +161,7 @@ class PackTest {
 
   /** Bytes behind the slice of a file, in chunks of its own, while its first ones are packed. */
   @Test
-  void aPackedFileMayGoOnInChunks() throws Exception {
+  void packedFileCanGrowIntoChunks() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       byte[] content = FakeCluster.bytes(1, 10_000);
@@ -178,7 +178,7 @@ class PackTest {
   }
 
   @Test
-  void eachFileIsMadeOrRefusedForItself() throws Exception {
+  void eachFileSucceedsOrFailsIndependently() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       FakeCluster.put(fs, "there", new byte[10]);
@@ -194,7 +194,7 @@ class PackTest {
 
   /** Neither those that would share a pack with its files, nor the packs after it. */
   @Test
-  void aPackThatIsLostKeepsNoOtherFromBeingRepacked() throws Exception {
+  void lostPackDoesNotBlockRepackingOfOthers() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       long lost = putSparse(fs, "lost", "mirror-2-16k");
@@ -283,7 +283,7 @@ class PackTest {
     }
   }
 
-  /** Who was told together comes back together: the first of them does not go alone. */
+  /** Writers that were answered together return together, so the first waits for the rest. */
   @Test
   void aPackWaitsForAsManyFilesAsTheLastOneHad() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -328,7 +328,7 @@ class PackTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"NOT_FOUND", "UNAVAILABLE"})
-  void aDirectoryThatIsRefusedAPackFailsItsOwnFilesOnly(String code) throws Exception {
+  void refusedPackFailsOnlyTheFilesOfItsDirectory(String code) throws Exception {
     World clocked = // the client tries again for a while
         new StillWorld() {
           @Override
@@ -399,7 +399,7 @@ class PackTest {
 
   /** The thread that writes packs may not come to be: the next file needs one all the same. */
   @Test
-  void aThreadThatCannotBeStartedKeepsNoLaterFileWaiting() throws Exception {
+  void failedThreadStartDoesNotBlockLaterFiles() throws Exception {
     AtomicBoolean noMemory = new AtomicBoolean(true);
     StillWorld world =
         new StillWorld() {
@@ -479,7 +479,7 @@ class PackTest {
     }
   }
 
-  /** Nobody can say yet that nothing was changed. */
+  /** The outcome of the commit is not known yet. */
   @Test
   void writerInterruptedDuringTheCommitWaitsForTheOutcome() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -513,7 +513,7 @@ class PackTest {
 
   /** An answer that is lost says nothing about the command: it must not be carried out again. */
   @Test
-  void packsWhoseAnswerIsLostAreCommittedOnce() throws Exception {
+  void packIsCommittedOnceDespiteALostReply() throws Exception {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
     System.out.println("PackTest: -Dashlar.seed=" + seed);
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -538,7 +538,7 @@ class PackTest {
     }
   }
 
-  /** Nobody knows the size of a stream: it is kept in memory only as long as it is small. */
+  /** The size of a stream is unknown, so it stays in memory only while it is small. */
   @Test
   void aStreamThatTurnsOutLargeIsWrittenLikeAnyFile() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -569,7 +569,7 @@ class PackTest {
   }
 
   @Test
-  void whereThereIsNoRoomEachFileIsTold() throws Exception {
+  void fullClusterFailsEachFileWithNoSpace() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       cluster.servers.get(1).fault(FakeChunkServer.Fault.FULL);

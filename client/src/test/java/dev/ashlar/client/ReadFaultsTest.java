@@ -123,7 +123,7 @@ class ReadFaultsTest {
 
   @ParameterizedTest
   @EnumSource(Loss.class)
-  void lossesBeyondThePolicyAreNamed(Loss last) throws Exception {
+  void lossesBeyondThePolicyAreReported(Loss last) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withBlockTimeout(Duration.ofMillis(300)))) {
@@ -147,7 +147,7 @@ class ReadFaultsTest {
 
   /** Its blocks may have moved while the first attempt outlasted all patience. */
   @Test
-  void nothingIsLostBeforeTheMastersWereAskedAgain() throws Exception {
+  void locationsAreRefreshedBeforeALossIsReported() throws Exception {
     AtomicLong passedNs = new AtomicLong();
     StillWorld world =
         new StillWorld() {
@@ -197,7 +197,7 @@ class ReadFaultsTest {
   /** A server that was late once is asked again beside others, until it answers. */
   @Test
   @Timeout(60)
-  void silentServerDelaysOnlyOneRead() throws Exception {
+  void unresponsiveServerDelaysOnlyOneRead() throws Exception {
     AtomicLong passedNs = new AtomicLong();
     AtomicInteger asked = new AtomicInteger();
     StillWorld world =
@@ -241,7 +241,7 @@ class ReadFaultsTest {
 
   /** Where a block is now is only good to know for what is read next. */
   @Test
-  void bytesThatAreHereNeedNoMaster() throws Exception {
+  void bufferedDataIsReadWithoutAMaster() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] content = FakeCluster.bytes(1, 3 * STRIPE);

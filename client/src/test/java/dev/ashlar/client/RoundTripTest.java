@@ -99,7 +99,7 @@ class RoundTripTest {
   /** Copies of old or reproducible files have it, and to the masters 0 means now. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1000, 200_000})
-  void aFileOfTheFirstMomentOf1970KeepsItsDate(int size) throws Exception {
+  void fileModifiedAtTheEpochKeepsItsDate(int size) throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, Policy.parse("xor-2-1-16k"));
         AshlarFileSystem fs = cluster.connect()) {
       StageOptions options = StageOptions.DEFAULT.withModified(0);

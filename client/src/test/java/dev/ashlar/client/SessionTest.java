@@ -31,7 +31,7 @@ class SessionTest {
   private static final Policy POLICY = Policy.parse("xor-2-1-16k");
 
   @Test
-  void commandsWhoseAnswerIsLostTakeEffectOnce() throws Exception {
+  void commandIsAppliedOnceDespiteALostReply() throws Exception {
     long seed = System.nanoTime();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
@@ -72,7 +72,7 @@ class SessionTest {
   }
 
   @Test
-  void theLeaderIsFoundWhereverItIs() throws Exception {
+  void findsTheLeaderAtAnyAddress() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
         AshlarFileSystem fs = cluster.connect()) {
       for (int round = 0; round < 6; round++) {
@@ -91,7 +91,7 @@ class SessionTest {
   }
 
   @Test
-  void anElectionIsWaitedFor() throws Exception {
+  void waitsForAnElection() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.leader = -1;
@@ -111,7 +111,7 @@ class SessionTest {
 
   /** The commit was carried out, its answer lost, and then no master leads any more. */
   @Test
-  void aCommandThatMayHaveHappenedIsNeverCalledRefused() throws Exception {
+  void unknownOutcomeIsNeverReportedAsARefusal() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withMasterDeadline(Duration.ofMillis(500)))) {
@@ -130,7 +130,7 @@ class SessionTest {
   }
 
   @Test
-  void noMasterIsToldClearly() throws Exception {
+  void unreachableMastersGiveAClearError() throws Exception {
     ClientConfig nobody =
         ClientConfig.of("127.0.0.1:1,127.0.0.1:2").withMasterDeadline(Duration.ofMillis(200));
     try (AshlarFileSystem fs = AshlarFileSystem.connect(nobody)) {
@@ -141,7 +141,7 @@ class SessionTest {
   }
 
   @Test
-  void anExpiredSessionIsReplacedWhereNothingWasBegun() throws Exception {
+  void expiredSessionIsReplacedIfNoCommandIsInDoubt() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       FakeCluster.put(fs, "a", new byte[10]);
@@ -210,7 +210,7 @@ class SessionTest {
 
   /** A snapshot may take minutes; given up too early, it would be begun anew by every master. */
   @Test
-  void anActionOfAdministrationMayTakeAllTheTimeThereIs() throws Exception {
+  void administrativeActionMayUseTheWholeDeadline() throws Exception {
     Queue<Duration> allowed = new ConcurrentLinkedQueue<>();
     ClientConfig patient = ClientConfig.of("127.0.0.1:1").withMasterDeadline(Duration.ofMinutes(3));
     RpcSender masters =
@@ -226,7 +226,7 @@ class SessionTest {
   }
 
   @Test
-  void aRefusalIsNotRepeated() throws Exception {
+  void refusedCommandIsNotRetried() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       AtomicInteger asked = new AtomicInteger();

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * What operations cost in requests and garbage, which no slow machine changes. A figure that grows
- * is a regression until somebody says why it is not.
+ * The cost of operations in requests and garbage, which is independent of machine speed. A figure
+ * that grows is a regression until somebody says why it is not.
  */
 class WorkPerOperationTest {
   private static final Policy POLICY = Policy.parse("rs-6-3");
@@ -73,7 +73,7 @@ class WorkPerOperationTest {
   }
 
   @Test
-  void aSmallFileByItself() throws Exception {
+  void costOfOneSmallFile() throws Exception {
     StageOptions alone = StageOptions.DEFAULT.withExpectedSize(1 << 20);
     byte[] content = FakeCluster.bytes(1, SMALL);
     Attr attr = FakeCluster.put(fs, "f", content, alone);
@@ -92,7 +92,7 @@ class WorkPerOperationTest {
 
   /** One command each, and one more for the first, which nothing was staged for. */
   @Test
-  void smallFilesOneAfterTheOther() throws Exception {
+  void costOfSequentialSmallFiles() throws Exception {
     int files = 60;
     for (int i = 0; i < files; i++) {
       FakeCluster.put(fs, "f" + i, FakeCluster.bytes(i, SMALL));
@@ -102,7 +102,7 @@ class WorkPerOperationTest {
   }
 
   @Test
-  void aLargeFile() throws Exception {
+  void costOfALargeFile() throws Exception {
     byte[] content = FakeCluster.bytes(1, LARGE);
     Attr attr = FakeCluster.put(fs, "f", content, StageOptions.DEFAULT.withExpectedSize(LARGE));
     assertEquals(2, commands());
@@ -120,7 +120,7 @@ class WorkPerOperationTest {
 
   /** Cells and pieces are taken from a pool: what is left does not grow with the bytes. */
   @Test
-  void garbageOfTheCallersThread() throws Exception {
+  void allocationsOnTheCallingThread() throws Exception {
     byte[] content = FakeCluster.bytes(1, LARGE);
     StageOptions options = StageOptions.DEFAULT.withExpectedSize(LARGE);
     for (int i = 0; i < 3; i++) {

@@ -58,7 +58,7 @@ class WriteFaultsTest {
     }
   }
 
-  /** Else the blocks would have to be rebuilt, by the same disks. */
+  /** Otherwise the blocks would have to be rebuilt, by the same disks. */
   @Test
   void busyDisksMakeAPutSlowAndLoseNoBlock() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -74,9 +74,9 @@ class WriteFaultsTest {
     }
   }
 
-  /** What was sent behind a request that was refused is refused, too, and sent again after it. */
+  /** Requests that follow a refused one are also refused, and are resent after it. */
   @Test
-  void disksThatAreBusyNowAndThenLoseNoBlock() throws Exception {
+  void intermittentlyBusyDisksLoseNoBlock() throws Exception {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
     System.out.println("WriteFaultsTest: -Dashlar.seed=" + seed);
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -107,7 +107,7 @@ class WriteFaultsTest {
   }
 
   @Test
-  void aServerThatIsGoneDoesNotStopAPut() throws Exception {
+  void unreachableServerDoesNotStopAPut() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.servers.get(3).die();
@@ -125,7 +125,7 @@ class WriteFaultsTest {
    * long before its request has timed out, and the next files do not go there at all.
    */
   @Test
-  void aSilentServerThatCannotBeSparedIsNotWaitedFor() throws Exception {
+  void putDoesNotWaitForARequiredUnresponsiveServer() throws Exception {
     Policy policy = Policy.parse("rs-2-1-16k");
     try (FakeCluster cluster = new FakeCluster(4, policy);
         AshlarFileSystem fs =
@@ -147,7 +147,7 @@ class WriteFaultsTest {
   @EnumSource(
       value = FakeChunkServer.Fault.class,
       names = {"REFUSE", "NO_SEAL"})
-  void whereTooManyFailTheChunkGoesElsewhere(FakeChunkServer.Fault fault) throws Exception {
+  void chunkIsReallocatedAfterTooManyFailures(FakeChunkServer.Fault fault) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.servers.get(0).fault(fault);
@@ -164,7 +164,7 @@ class WriteFaultsTest {
   }
 
   @Test
-  void tooFewServersAreToldInOneSentence() throws Exception {
+  void tooFewServersGiveAOneSentenceError() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.servers.get(0).fault(FakeChunkServer.Fault.REFUSE);
@@ -203,10 +203,10 @@ class WriteFaultsTest {
     }
   }
 
-  /** What was sent is not kept in memory; but there may be other disks, for who has it still. */
+  /** Sent data is not kept in memory, but a caller that still has it can retry on other disks. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void serversThatRunFullInTheMiddleOfAChunkAreNoReasonToGiveUp(boolean others) throws Exception {
+  void putContinuesWhenServersFillUpMidChunk(boolean others) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = AshlarFileSystem.connect(cluster.config().withMemoryBytes(16 << 20));
         FileWriter writer =
@@ -238,7 +238,7 @@ class WriteFaultsTest {
   /** Between two heartbeats a master may choose disks that it then knows to be full or gone. */
   @ParameterizedTest
   @CsvSource({"0,1", "3,1", "0,3", "3,4"})
-  void aChunkThatWasGivenNoDisksGoesElsewhere(long placed, int times) throws Exception {
+  void chunkWithoutDisksIsReallocated(long placed, int times) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       AtomicInteger asked = new AtomicInteger();
@@ -254,7 +254,7 @@ class WriteFaultsTest {
   /** Servers run full while a chunk is written, and the master has not heard of it yet. */
   @ParameterizedTest
   @ValueSource(ints = {2, 100})
-  void aChunkWhoseServersRanFullWaitsForOthers(int times) throws Exception {
+  void chunkOnFullServersWaitsForOtherServers(int times) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.servers.get(0).fault(FakeChunkServer.Fault.FULL);
@@ -280,7 +280,7 @@ class WriteFaultsTest {
    * A chunk is moved, but what it shared with the version before cannot be read: nothing is held.
    */
   @Test
-  void aMoveThatFailsInTheMiddleHoldsNoMemory() throws Exception {
+  void failedChunkMoveReleasesItsMemory() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(2 * POLICY.width(), POLICY);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withBlockTimeout(Duration.ofMillis(500)))) {
@@ -305,7 +305,7 @@ class WriteFaultsTest {
 
   /** Nor does one for which memory runs out half-way. */
   @Test
-  void aMoveThatRunsOutOfMemoryHoldsNone() throws Exception {
+  void chunkMoveReleasesItsBuffersWhenOutOfMemory() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         RpcClient toMasters = new RpcClient("to-masters", Role.MASTER);
         RpcClient toServers = new RpcClient("to-servers", Role.CHUNK_SERVER);
@@ -331,7 +331,7 @@ class WriteFaultsTest {
   }
 
   @Test
-  void whereNoDiskIsLeftTheMasterSaysWhy() throws Exception {
+  void masterErrorIsReportedWhenNoDiskIsLeft() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect()) {
       takeAllDisks(cluster);
@@ -366,9 +366,9 @@ class WriteFaultsTest {
                 : null;
   }
 
-  /** What was taken before must not be missing from a file that is committed nevertheless. */
+  /** A file must not be committed without the data that it accepted earlier. */
   @Test
-  void aSmallPutThatFailedAsItGrewTakesNothingMore() throws Exception {
+  void smallPutRejectsWritesAfterFailingToGrow() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = cluster.connect();
         FileWriter writer = fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT)) {
@@ -388,9 +388,9 @@ class WriteFaultsTest {
     }
   }
 
-  /** Who writes slowly finds before every batch that the token has expired since the last one. */
+  /** A slow writer finds its token expired before every batch. */
   @Test
-  void aTokenMayExpireAgainAndAgain() throws Exception {
+  void putSurvivesRepeatedTokenExpiry() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
     AtomicLong newest = new AtomicLong();
     AtomicLong expired = new AtomicLong();
@@ -570,7 +570,7 @@ class WriteFaultsTest {
   /** The widest stripes that a client with the least memory may write, in even and odd pieces. */
   @ParameterizedTest
   @ValueSource(strings = {"rs-28-4-256k", "rs-12-2-528k"})
-  void theLeastMemorySufficesForOneWriter(String text) throws Exception {
+  void minimumMemorySufficesForOneWriter(String text) throws Exception {
     Policy policy = Policy.parse(text);
     try (FakeCluster cluster = new FakeCluster(policy.width(), policy);
         AshlarFileSystem fs =
@@ -583,7 +583,7 @@ class WriteFaultsTest {
     }
   }
 
-  /** What a short file does not need is not kept from others while it is sent. */
+  /** A short file releases its unused memory while it is being sent. */
   @Test
   void shortFileHoldsOnlyTheMemoryItNeeds() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);

@@ -46,7 +46,7 @@ class MvCommandTest {
     }
   }
 
-  /** Else only the link would be left, which then leads to itself. */
+  /** Otherwise only the link would remain, pointing to itself. */
   @Test
   void linkDoesNotReplaceItsOwnTarget() throws IOException {
     file(Attr.ROOT, "v1", "first");
@@ -73,7 +73,7 @@ class MvCommandTest {
   }
 
   @Test
-  void aLinkToADirectoryTakesThingsInside() throws IOException {
+  void movesIntoADirectoryThroughALink() throws IOException {
     file(Attr.ROOT, "f", "text");
     remote.mkdir(Attr.ROOT, "d", 0755);
     remote.symlink(Attr.ROOT, "link", "d");
@@ -83,7 +83,7 @@ class MvCommandTest {
 
   /** The first has no other copy any more. */
   @Test
-  void aSourceDoesNotReplaceAnother() throws IOException {
+  void sourcesWithTheSameNameDoNotOverwriteEachOther() throws IOException {
     for (String name : List.of("a", "b")) {
       file(remote.mkdir(Attr.ROOT, name, 0755).inode(), "x", name);
     }

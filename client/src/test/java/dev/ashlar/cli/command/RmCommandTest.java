@@ -36,7 +36,7 @@ class RmCommandTest {
   }
 
   @Test
-  void aTreeIsRemovedWhole() throws IOException {
+  void removesAWholeTree() throws IOException {
     directory(directory(directory(Attr.ROOT, "t"), "a"), "b");
     remove("/t");
     assertEquals(List.of(), complaints);
@@ -44,9 +44,9 @@ class RmCommandTest {
     assertEquals(false, remote.list(Attr.ROOT).hasNext());
   }
 
-  /** Whoever moves a directory out of a tree that is being removed wants to keep it. */
+  /** A user who moves a directory out of a tree during its removal wants to keep it. */
   @Test
-  void aDirectoryThatIsMovedAwayMeanwhileIsKept() throws IOException {
+  void keepsAConcurrentlyMovedDirectory() throws IOException {
     long t = directory(Attr.ROOT, "t");
     directory(t, "a");
     directory(directory(t, "b"), "c");

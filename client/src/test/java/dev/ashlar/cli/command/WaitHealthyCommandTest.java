@@ -47,14 +47,14 @@ class WaitHealthyCommandTest {
   }
 
   @Test
-  void allWholeOnServersHeardSinceTheCommandBegan() {
+  void healthyRequiresFreshHeartbeatsAndAllBlocks() {
     server("server-1", "up", 0);
     server("server-2", "up", ELAPSED_MS - 1);
     assertEquals("", missing());
   }
 
   @Test
-  void aServerThatIsUpMustBeHeardFirst() {
+  void waitsForAHeartbeatOfEachLiveServer() {
     server("server-1", "up", 0);
     server("server-2", "up", ELAPSED_MS);
     server("server-3", "up", 9_000);
@@ -62,7 +62,7 @@ class WaitHealthyCommandTest {
   }
 
   @Test
-  void aServerWhoseBlocksAreRebuiltElsewhereIsNotWaitedFor() {
+  void doesNotWaitForAServerAfterItsRebuild() {
     server("server-1", "up", 0);
     server("server-2", "down", 60_000);
     server("server-3", "suspect", 12_000);

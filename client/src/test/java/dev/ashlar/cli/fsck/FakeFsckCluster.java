@@ -62,7 +62,7 @@ final class FakeFsckCluster implements FsckCluster {
     }
   }
 
-  /** What the masters do while fsck waits. */
+  /** The masters' actions while fsck waits. */
   Runnable whilePaused = () -> {};
 
   /** Happens once, when the first disk has been listed. */

@@ -59,7 +59,7 @@ class FsckTest {
   }
 
   @Test
-  void aWholeClusterIsClean() throws IOException {
+  void intactClusterIsClean() throws IOException {
     FsckReport r = run(false);
     assertTrue(r.clean(), told::toString);
     assertEquals(5, r.files());
@@ -88,7 +88,7 @@ class FsckTest {
   }
 
   @Test
-  void anUnusableTemporaryDirectoryIsAnErrorAndNoFinding() {
+  void unusableTemporaryDirectoryFailsTheCheck() {
     temporary = temporary.resolve("absent");
     UncheckedIOException e = assertThrows(UncheckedIOException.class, () -> run(false));
     assertTrue(Program.explain(e).contains("Set TMPDIR"), Program.explain(e));
@@ -106,7 +106,7 @@ class FsckTest {
   }
 
   @Test
-  void oneLossTooManyIsALostChunk() throws IOException {
+  void lossesBeyondThePolicyMakeAChunkLost() throws IOException {
     cluster.disk(0).remove(new BlockKey(3, 1, 0));
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     FsckReport r = run(false);
@@ -115,7 +115,7 @@ class FsckTest {
   }
 
   @Test
-  void anotherRootIsWrong() throws IOException {
+  void mismatchedRootChecksumIsReported() throws IOException {
     cluster.block(2, 2, 12345, true);
     assertEquals(Map.of(Problem.Kind.WRONG, 1L), run(false).counts());
   }
@@ -127,7 +127,7 @@ class FsckTest {
   }
 
   @Test
-  void aBlockThatIsNowhereIsDegraded() throws IOException {
+  void unplacedBlockIsDegraded() throws IOException {
     place(4, 0, BlockPlace.NOWHERE);
     cluster.disk(0).remove(new BlockKey(4, 1, 0));
     assertEquals(Map.of(Problem.Kind.DEGRADED, 1L), run(false).counts());
@@ -141,7 +141,7 @@ class FsckTest {
 
   /** More disks than are listed at a time: each is asked, whoever is silent before it. */
   @Test
-  void silentServersDoNotKeepTheOthersFromBeingListed() throws IOException {
+  void unresponsiveServersDoNotBlockOtherListings() throws IOException {
     for (int i = 0; i < 30; i++) {
       cluster.silent.add(100L + i);
       cluster.disks.put(100L + i, new TreeMap<>());
@@ -155,7 +155,7 @@ class FsckTest {
   }
 
   @Test
-  void blocksOnSilentServersAreNotLost() throws IOException {
+  void blocksOnUnresponsiveServersAreNotLost() throws IOException {
     cluster.silent.addAll(List.of(10L, 11L));
     FsckReport r = run(false);
     assertEquals(
@@ -164,9 +164,9 @@ class FsckTest {
     assertFalse(r.clean());
   }
 
-  /** What is known to be gone counts alone: one is tolerated, the other may come back. */
+  /** Only confirmed losses count: one is tolerated, and the other block may return. */
   @Test
-  void aBlockGoneAndOneAwayIsNotLost() throws IOException {
+  void chunkWithOneMissingAndOneUnreachableBlockIsNotLost() throws IOException {
     cluster.silent.add(10L);
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     Map<Problem.Kind, Long> counts = run(false).counts();
@@ -186,7 +186,7 @@ class FsckTest {
   }
 
   @Test
-  void aNewVersionIsLookedAtToo() throws IOException {
+  void newChunkVersionIsRechecked() throws IOException {
     cluster.disk(0).remove(new BlockKey(3, 1, 0));
     cluster.beforeSecondLook(() -> rewrite(3));
     assertTrue(run(false).clean(), told::toString);
@@ -271,7 +271,7 @@ class FsckTest {
 
   /** After a large loss there are many lesser problems, and they may come first. */
   @Test
-  void aLossIsToldHoweverManyProblemsCameBefore() {
+  void lossIsReportedBeyondTheProblemLimit() {
     Findings findings = new Findings(new ScratchSpace(), told::add);
     for (int i = 0; i < 2 * Findings.KEPT; i++) {
       findings.add(new Problem(Problem.Kind.DEGRADED, "/f" + i, 0, "", 0, "", "", ""));
@@ -283,7 +283,7 @@ class FsckTest {
   }
 
   @Test
-  void pendingDeletionsAreNoProblem() throws IOException {
+  void pendingDeletionsAreNotReported() throws IOException {
     BlockKey late = cluster.block(99, 0, 1, true);
     cluster.whilePaused = () -> cluster.disk(0).remove(late);
     FsckReport r = run(false);
@@ -292,14 +292,14 @@ class FsckTest {
   }
 
   @Test
-  void aSurplusBlockThatBecomesNeededAgainIsNoProblem() throws IOException {
+  void surplusBlockThatIsNeededAgainIsNotReported() throws IOException {
     BlockKey returned = cluster.block(99, 0, 1, true);
     cluster.whilePaused = () -> cluster.fates.put(returned, BlockFate.NEEDED);
     assertTrue(run(false).clean(), told::toString);
   }
 
   @Test
-  void aServerThatFallsSilentIsNotAskedAgain() throws IOException {
+  void unresponsiveServerIsNotQueriedAgain() throws IOException {
     cluster.block(99, 0, 1, true);
     List<String> pauses = new ArrayList<>();
     cluster.whilePaused =
@@ -364,7 +364,7 @@ class FsckTest {
 
   /** A rebuild or a drain ended since the chunk was listed, and its old block was deleted. */
   @Test
-  void aChunkIsVerifiedWhereItIsNow() throws IOException {
+  void movedChunkIsVerifiedAtItsNewLocation() throws IOException {
     cluster.beforeVerifying(() -> {
       place(3, 0, new BlockPlace("server-3:1", 13, false));
       BlockKey moved = new BlockKey(3, 1, 0);
@@ -377,7 +377,7 @@ class FsckTest {
   }
 
   @Test
-  void aChunkThatIsGoneNeedsNoVerifying() throws IOException {
+  void deletedChunkIsNotVerified() throws IOException {
     cluster.beforeVerifying(() -> {
       cluster.files.remove(3L);
       cluster.disk(0).remove(new BlockKey(3, 1, 0));
@@ -400,7 +400,7 @@ class FsckTest {
 
   /** Its other blocks may be damaged: nobody has read them. */
   @Test
-  void aChunkWhoseBlockStaysAwayIsNotVerified() throws IOException {
+  void chunkWithAnUnreachableBlockIsNotVerified() throws IOException {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     FsckReport r = run("/f3", i -> i == 3, true);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L, Problem.Kind.UNVERIFIED, 1L), r.counts());

@@ -41,7 +41,7 @@ public final class FakeRemote implements RemoteFiles {
   private @Nullable Meanwhile beforeRmdir;
   private final AtomicReference<Meanwhile> duringWrite = new AtomicReference<>();
 
-  /** What somebody else does. */
+  /** A concurrent change by another client. */
   @FunctionalInterface
   public interface Meanwhile {
     void run() throws IOException;

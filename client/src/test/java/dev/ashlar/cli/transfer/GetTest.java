@@ -61,20 +61,20 @@ class GetTest {
   }
 
   @Test
-  void aNewNameTakesTheFile() throws IOException {
+  void copiesAFileToANewName() throws IOException {
     get(false, dir.resolve("x"), "/f");
     assertEquals("hello", Files.readString(dir.resolve("x")));
     assertEquals(List.of("x"), names(dir));
   }
 
   @Test
-  void aDirectoryTakesItInside() throws IOException {
+  void copiesAFileIntoADirectory() throws IOException {
     get(false, dir, "f");
     assertEquals("hello", Files.readString(dir.resolve("f")));
   }
 
   @Test
-  void bytesThatDoNotComeLeaveTheOldFileAndNothingElse() throws IOException {
+  void failedReadKeepsTheOldFileAndLeavesNoTemporaryFile() throws IOException {
     Files.writeString(dir.resolve("f"), "old");
     remote.truncateContent("/f", 3);
     get(false, dir, "/f");
@@ -102,7 +102,7 @@ class GetTest {
   }
 
   @Test
-  void aDeviceIsWrittenToAsItIs() throws IOException {
+  void deviceIsWrittenInPlace() throws IOException {
     get(false, Path.of("/dev/null"), "/f");
     assertEquals(0, tasks.failures(), complaints::toString);
     assertFalse(Files.isRegularFile(Path.of("/dev/null")));
@@ -110,7 +110,7 @@ class GetTest {
 
   /** /dev/shm holds ordinary files: what is below /dev is not for that a device. */
   @Test
-  void aFileBelowDevIsReplacedAsAWhole() throws IOException {
+  void regularFileBelowDevIsReplacedAtomically() throws IOException {
     Path shm = Path.of("/dev/shm");
     assumeTrue(Files.isWritable(shm));
     Path there = Files.createTempDirectory(shm, "ashlar-test");
@@ -129,14 +129,14 @@ class GetTest {
 
   /** They may lead to files that others write to as well. */
   @Test
-  void anOpenFileIsWrittenToAsItIs() throws IOException {
+  void openFileIsWrittenInPlace() throws IOException {
     for (String name : List.of("/dev/stdout", "/dev/stderr", "/dev/fd/1", "/proc/self/fd/2")) {
       assertNull(LocalDestination.file(Path.of(name), true), name);
     }
   }
 
   @Test
-  void aTreeComesBackWithModesTimesAndLinks() throws IOException {
+  void treeKeepsItsModesTimesAndLinks() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 0755);
     Attr f = file(d.inode(), "run", "#!");
     remote.setattr(f.inode(), AttrChange.NONE.mode(0751).modifiedNs(1_000_000_007_123_000_000L));
@@ -157,7 +157,7 @@ class GetTest {
 
   /** A get that was interrupted leaves them closed to others. */
   @Test
-  void directoriesThatAreThereGetTheirModeAndTime() throws IOException {
+  void existingDirectoriesGetTheirModeAndTime() throws IOException {
     Attr sub = remote.mkdir(remote.mkdir(Attr.ROOT, "d", 0755).inode(), "sub", 0755);
     remote.setattr(sub.inode(), AttrChange.NONE.mode(0751).modifiedNs(1_100_000_000_000_000_000L));
     Path there = Files.createDirectories(dir.resolve("d/sub"));
@@ -170,7 +170,7 @@ class GetTest {
 
   /** Owners are not restored: it would act for whoever copied it, for root if need be. */
   @Test
-  void nothingThatComesActsForItsOwner() throws IOException {
+  void setIdBitsAreDropped() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 07777);
     remote.setattr(file(d.inode(), "f", "#!").inode(), AttrChange.NONE.mode(06755));
     Path replaced = Files.writeString(dir.resolve("replaced"), "#!");
@@ -183,9 +183,9 @@ class GetTest {
     assertEquals(0755, LocalAttributes.mode(replaced));
   }
 
-  /** What a link in the cluster once said must not choose where a later get writes. */
+  /** A link from an earlier get must not redirect the writes of a later one. */
   @Test
-  void aDirectoryIsNotMadeThroughALocalLink() throws IOException {
+  void directoryIsNotCreatedThroughALocalLink() throws IOException {
     Path outside = Files.createDirectory(dir.resolve("outside"));
     Path into = Files.createDirectory(dir.resolve("into"));
     Files.createDirectories(into.resolve("t"));
@@ -204,7 +204,7 @@ class GetTest {
   }
 
   @Test
-  void aFileTakesThePlaceOfALocalLink() throws IOException {
+  void fileReplacesALocalLink() throws IOException {
     Path outside = Files.writeString(dir.resolve("outside"), "mine");
     Path into = Files.createDirectory(dir.resolve("into"));
     Files.createDirectory(into.resolve("t"));
@@ -238,7 +238,7 @@ class GetTest {
   }
 
   @Test
-  void aSourceDoesNotReplaceAnother() throws IOException {
+  void sourcesWithTheSameNameDoNotOverwriteEachOther() throws IOException {
     file(remote.mkdir(Attr.ROOT, "d", 0755).inode(), "f", "second");
     get(false, dir, "/f", "/d/f");
     assertEquals(1, tasks.failures());
@@ -273,7 +273,7 @@ class GetTest {
   }
 
   @Test
-  void aDirectoryNeedsTheFlag() throws IOException {
+  void directoryRequiresTheRecursiveOption() throws IOException {
     remote.mkdir(Attr.ROOT, "d", 0755);
     get(false, dir, "/d", "/f");
     assertEquals(1, tasks.failures());
@@ -301,7 +301,7 @@ class GetTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aFileThatIsReplacedMeanwhileIsTakenAsItIsNow(boolean recursive) throws IOException {
+  void concurrentlyReplacedFileIsCopiedInItsNewVersion(boolean recursive) throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 0755);
     file(d.inode(), "f", "old");
     remote.beforeReading(() -> {
@@ -319,7 +319,7 @@ class GetTest {
   }
 
   @Test
-  void aFileThatIsRemovedMeanwhileIsNotThere() throws IOException {
+  void concurrentlyRemovedFileIsReportedMissing() throws IOException {
     remote.beforeReading(() -> remote.remove("/f"));
     get(false, dir, "/f");
     assertEquals(1, tasks.failures());
@@ -329,7 +329,7 @@ class GetTest {
 
   /** A symbolic link that took a file's place is not followed where links are kept. */
   @Test
-  void aTreeTakesNothingThroughANewLink() throws IOException {
+  void recursiveCopyDoesNotFollowANewLink() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 0755);
     file(d.inode(), "g", "old");
     remote.beforeReading(() -> {

@@ -55,13 +55,13 @@ class PutTest {
   }
 
   @Test
-  void aNewNameTakesTheFile() throws IOException {
+  void copiesAFileToANewName() throws IOException {
     put(false, "new", file);
     assertEquals("hello", remote.text("/new"));
   }
 
   @Test
-  void aDirectoryTakesTheFileInside() throws IOException {
+  void copiesAFileIntoADirectory() throws IOException {
     remote.mkdir(Attr.ROOT, "d", 0755);
     put(false, "/d/", file);
     assertEquals("hello", remote.text("/d/ä file"));
@@ -97,20 +97,20 @@ class PutTest {
   }
 
   @Test
-  void theParentMustBeThere() {
+  void parentDirectoryMustExist() {
     FailedException e = assertThrows(FailedException.class, () -> put(false, "/no/such", file));
     assertTrue(String.valueOf(e.getMessage()).contains("mkdir -p /no"), e::getMessage);
   }
 
   @Test
-  void aSlashAtTheEndWantsADirectory() throws IOException {
+  void trailingSlashRequiresADirectory() throws IOException {
     put(false, "/new/", file);
     assertEquals(1, tasks.failures());
     assertNull(remote.text("/new"));
   }
 
   @Test
-  void aFileNeverTakesTheNameOfADirectory() throws IOException {
+  void fileNeverReplacesADirectory() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 0755);
     remote.mkdir(d.inode(), "ä file", 0755);
     put(false, "/d", file);
@@ -119,7 +119,7 @@ class PutTest {
   }
 
   @Test
-  void aDirectoryNeedsTheFlag() throws IOException {
+  void directoryRequiresTheRecursiveOption() throws IOException {
     put(false, "/d", dir);
     assertEquals(1, tasks.failures());
     assertTrue(complaints.getFirst().contains("put -r"), complaints::toString);
@@ -161,7 +161,7 @@ class PutTest {
 
   /** Both would count as copied, and one would not be there. */
   @Test
-  void aSourceDoesNotReplaceAnother() throws IOException {
+  void sourcesWithTheSameNameDoNotOverwriteEachOther() throws IOException {
     remote.mkdir(Attr.ROOT, "d", 0755);
     Path first = Files.writeString(Files.createDirectory(dir.resolve("a")).resolve("x"), "first");
     Path second = Files.writeString(Files.createDirectory(dir.resolve("b")).resolve("x"), "second");
@@ -189,7 +189,7 @@ class PutTest {
     assertEquals("b", remote.text("/t/both"));
   }
 
-  /** What a directory brings besides another source counts as well. */
+  /** A directory's entries can also collide with another source. */
   @Test
   void theContentsOfADirectoryDoNotReplaceAnotherSource() throws IOException {
     Path a = Files.createDirectory(dir.resolve("a"));
@@ -292,7 +292,7 @@ class PutTest {
 
   /** A put that was interrupted leaves them closed to others. */
   @Test
-  void directoriesThatAreThereGetTheirModeAndTime() throws IOException {
+  void existingDirectoriesGetTheirModeAndTime() throws IOException {
     Path tree = Files.createDirectories(dir.resolve("t/sub"));
     Files.setPosixFilePermissions(tree, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setLastModifiedTime(tree, FileTime.fromMillis(1_100_000_000_000L));
@@ -305,13 +305,13 @@ class PutTest {
   }
 
   @Test
-  void aLinkThatLeadsNowhereIsNoTarget() throws IOException {
+  void danglingLinkIsRefusedAsTarget() throws IOException {
     remote.symlink(Attr.ROOT, "link", "nowhere");
     assertThrows(FailedException.class, () -> put(false, "/link", file));
   }
 
   @Test
-  void onceTheClusterIsGoneNothingFurtherIsTried() throws IOException {
+  void stopsWhenTheClusterIsUnreachable() throws IOException {
     Files.createDirectories(dir.resolve("many"));
     for (int i = 0; i < 500; i++) {
       Files.writeString(dir.resolve("many/" + i), "x");

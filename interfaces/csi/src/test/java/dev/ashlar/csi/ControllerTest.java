@@ -275,7 +275,7 @@ class ControllerTest {
   }
 
   @Test
-  void listsComeInPages() {
+  void listsArePaginated() {
     List<String> ids =
         Stream.of("a", "b", "c").map(name -> csi.create(name, SHARED, MIB, "")).toList();
     VolumePage first =

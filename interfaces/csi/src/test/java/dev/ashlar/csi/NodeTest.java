@@ -226,7 +226,7 @@ class NodeTest {
   }
 
   @Test
-  void aNewPodGetsAVolumeWhoseProcessesHaveDied() throws IOException {
+  void newPodGetsAVolumeAfterItsProcessesDied() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("died", ext4, BYTES, ""), ext4).start();
     pod.write("one");

@@ -47,7 +47,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What Hadoop's suites leave out. */
+/** Cases that Hadoop's contract suites do not cover. */
 class HadoopFileSystemTest {
   private FileSystem fs;
   private AshlarFileSystem cluster;

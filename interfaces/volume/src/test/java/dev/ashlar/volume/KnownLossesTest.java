@@ -33,7 +33,7 @@ final class KnownLossesTest {
   }
 
   @Test
-  void anEmptyBlockIsNoLoss() {
+  void emptyBlockDoesNotCountAsLost() {
     assertEquals(List.of(), lost(128 * KIB));
   }
 }

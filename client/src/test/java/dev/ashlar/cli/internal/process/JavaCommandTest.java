@@ -20,7 +20,7 @@ class JavaCommandTest {
   private static final Path ROOT = SourceTree.ROOT;
 
   @Test
-  void flagsAreThoseOfTheParentPom() throws IOException {
+  void flagsMatchTheParentPom() throws IOException {
     Matcher m =
         Pattern.compile("<jvm.flags>(.*?)</jvm.flags>", Pattern.DOTALL)
             .matcher(Files.readString(ROOT.resolve("pom.xml")));
@@ -31,7 +31,7 @@ class JavaCommandTest {
   }
 
   @Test
-  void theStartScriptHasThemToo() throws IOException {
+  void flagsMatchTheStartScript() throws IOException {
     String script = Files.readString(ROOT.resolve("bin/ashlar"));
     for (String flag : JavaCommand.FLAGS) {
       assertTrue(script.contains(flag), flag);
@@ -40,7 +40,7 @@ class JavaCommandTest {
 
   /** The compiler says nothing if there is no such class, and a put takes a third more CPU. */
   @Test
-  void theLoopsThatTheScriptNamesExist() throws Exception {
+  void methodsNamedInTheStartScriptExist() throws Exception {
     String script = Files.readString(ROOT.resolve("bin/ashlar"));
     JavaCommand.LESS_INLINING.forEach(flag -> assertTrue(script.contains(flag), flag));
     JavaCommand.LATE_C2.forEach(flag -> assertTrue(script.contains(flag), flag));
@@ -53,7 +53,7 @@ class JavaCommandTest {
 
   /** Runs the script with a program in place of java that tells its arguments. */
   @Test
-  void aServerWithoutMemoryEndsHoweverItWasStarted(@TempDir Path dir) throws Exception {
+  void serverAlwaysExitsWhenOutOfMemory(@TempDir Path dir) throws Exception {
     Files.createDirectories(dir.resolve("bin"));
     Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"25\"\n");
     Files.writeString(dir.resolve("launcher.jar"), "");

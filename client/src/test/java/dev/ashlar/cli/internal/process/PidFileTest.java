@@ -24,7 +24,7 @@ class PidFileTest {
   }
 
   @Test
-  void aProcessThatIsNotThisProgramDoesNotCount() throws IOException {
+  void ignoresAProcessOfAnotherProgram() throws IOException {
     Path file = dir.resolve("server-1");
     new PidFile(file).claim(); // the tests' own process, which does not run Main
     assertTrue(new PidFile(file).process().isEmpty());

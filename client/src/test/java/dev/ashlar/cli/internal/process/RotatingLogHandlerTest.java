@@ -35,7 +35,7 @@ class RotatingLogHandlerTest {
   }
 
   @Test
-  void aLineStaysALine() throws IOException {
+  void eachRecordIsOneLine() throws IOException {
     Path file = dir.resolve("x.log");
     RotatingLogHandler log = new RotatingLogHandler(file, 1 << 20);
     log.publish(new LogRecord(Level.WARNING, "two\nlines"));

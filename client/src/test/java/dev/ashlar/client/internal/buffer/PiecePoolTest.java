@@ -51,7 +51,7 @@ class PiecePoolTest {
   }
 
   @Test
-  void memoryIsReservedForAllOrForNone() {
+  void reservationIsAllOrNothing() {
     BufferPool pool = new BufferPool(256 << 10);
     assertTrue(pool.tryReserve(3, 64 << 10, false));
     assertFalse(pool.tryReserve(2, 64 << 10, false));

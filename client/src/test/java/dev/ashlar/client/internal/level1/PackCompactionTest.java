@@ -35,7 +35,7 @@ class PackCompactionTest {
   }
 
   @Test
-  void aMuchClonedChunkIsMovedOnlyForEnoughSpace() {
+  void heavilyClonedChunkIsMovedOnlyIfItFreesEnoughSpace() {
     assertEquals(List.of(), plan(pack("rs-2-1", 1 << 20, 1_000, 1_000_000, OLD)));
     assertEquals(
         List.of(List.of(2L)),
@@ -52,13 +52,13 @@ class PackCompactionTest {
   }
 
   @Test
-  void aSparsePackIsCopiedHoweverYoung() {
+  void sparsePackIsCopiedRegardlessOfAge() {
     assertEquals(List.of(List.of(1L)), plan(pack("rs-2-1", 1000, 499, 1, YOUNG)));
     assertEquals(List.of(), plan(pack("rs-2-1", 1000, 500, 1, YOUNG)));
   }
 
   @Test
-  void smallPacksAreCopiedOnceTheyMakeALargeOne() {
+  void smallPacksAreMergedWhenTheyFillALargePack() {
     List<Pack> packs = new ArrayList<>();
     for (int i = 0; i < 10; i++) {
       packs.add(pack("rs-2-1", 100 << 10, 100 << 10, 3, OLD));

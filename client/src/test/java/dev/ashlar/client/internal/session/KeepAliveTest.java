@@ -81,7 +81,7 @@ class KeepAliveTest {
         Compatibility.queries());
   }
 
-  /** Who was refused a lease or a pin never gives it back. */
+  /** A caller whose claim failed never releases it. */
   @Test
   void claimThatFailedToStartAThreadIsNotRenewed() {
     AtomicInteger starts = new AtomicInteger();
@@ -110,7 +110,7 @@ class KeepAliveTest {
 
   /** The masters keep what a file lost since, and no more. */
   @Test
-  void aPinIsAsOldAsItsOldestReaderThatIsOpen() throws Exception {
+  void pinFollowsTheOldestOpenReader() throws Exception {
     AtomicLong clock = new AtomicLong(1);
     World world =
         new StillWorld() {

@@ -28,7 +28,7 @@ class SessionPartsTest {
   }
 
   @Test
-  void aRingGoesRoundAndFollowsHints() {
+  void leaderSearchRotatesAndFollowsHints() {
     LeaderFinder finder = new LeaderFinder(List.of("a:1", "b:1"));
     assertEquals("a:1", finder.current());
     finder.failed("b:1"); // not the one that is asked: somebody else was faster
@@ -43,7 +43,7 @@ class SessionPartsTest {
   }
 
   @Test
-  void extraRequestsAreAShareOfAll() {
+  void hedgedReadsAreLimitedToAFractionOfReads() {
     HedgeBudget budget = new HedgeBudget(0.05);
     int reserve = 0;
     while (budget.trySpend()) {
@@ -59,7 +59,7 @@ class SessionPartsTest {
   }
 
   @Test
-  void aServerIsAvoidedLongerEachTimeAndForgivenWhenItAnswers() {
+  void serverBackoffGrowsAndResetsOnSuccess() {
     AtomicLong clock = new AtomicLong(5);
     ServerHealth health = new ServerHealth(clock::get);
     assertFalse(health.isAvoided("s"));
@@ -79,9 +79,9 @@ class SessionPartsTest {
     assertFalse(health.isAvoided("s"));
   }
 
-  /** Else all readers would wait for it together, each time its time is over. */
+  /** Otherwise all readers would wait for it whenever its backoff ends. */
   @Test
-  void aServerThatSaidNothingIsTriedByOneReaderAtATime() {
+  void unresponsiveServerIsProbedByOneReaderAtATime() {
     AtomicLong clock = new AtomicLong(5);
     ServerHealth health = new ServerHealth(clock::get);
     health.recordSlow("s");

@@ -54,7 +54,7 @@ class ChunkWriteTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 2, 3, 4, 5})
-  void aServerIsGivenUpOnlyWhenMostSistersAreDone(int answered) throws Exception {
+  void slowServerIsDroppedOnlyWhenMostOtherBlocksAreDone(int answered) throws Exception {
     Policy policy = Policy.parse("rs-4-2-16k");
     BufferPool pool = new BufferPool(16 << 20);
     ChunkWrite chunk = written(pool, policy, answered);
@@ -79,7 +79,7 @@ class ChunkWriteTest {
   }
 
   @Test
-  void aChunkIsHopelessWithoutOneMoreThanTheData() {
+  void chunkNeedsOneBlockMoreThanItsDataBlocks() {
     Policy policy = Policy.parse("rs-4-2-16k");
     ChunkWrite chunk = chunk(policy);
     assertFalse(chunk.hasTooFewBlocks());

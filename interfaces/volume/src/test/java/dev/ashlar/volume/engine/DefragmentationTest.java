@@ -102,7 +102,7 @@ final class DefragmentationTest {
   }
 
   @Test
-  void holesAreKeptAndAreNoReasonToRewriteAgain() throws AshlarException {
+  void holesAreKeptAndCauseNoFurtherRewrite() throws AshlarException {
     age(0, SIZE, 20);
     for (int at = 0; at < SIZE; at += 5 * BLOCK_BYTES) {
       volume.trim(at, BLOCK_BYTES);

@@ -149,7 +149,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void lostDataIsNamedByItsVolumeOffsetAndSalvagedAsZeros() throws Exception {
+  void lostDataIsReportedByVolumeOffsetAndSalvagedAsZeros() throws Exception {
     Volume volume = Volume.create(log, SIZE - 512, config);
     long first = log.size() / BLOCK_BYTES;
     volume.write(SIZE - 3 * BLOCK_BYTES, filled(1, 3 * BLOCK_BYTES - 512));
@@ -185,7 +185,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void serversThatAreMerelyAwayCauseNoFallback() throws Exception {
+  void unreachableServersCauseNoFallback() throws Exception {
     var _ = fullVolume();
     log.hook =
         _ -> {
@@ -199,7 +199,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void randomLossesNeverShowOlderDataUnannounced() throws Exception {
+  void randomLossesNeverSilentlyExposeOlderData() throws Exception {
     for (int seed = 0; seed < Integer.getInteger("ashlar.volume.seeds", 100); seed++) {
       try {
         new VolumeLossTest().loseRandomly(new SplittableRandom(seed));

@@ -96,7 +96,7 @@ final class VolumeSpaceTest {
   }
 
   @Test
-  void aFullClusterTakesOverwritesAndAFewSmallWrites() throws Exception {
+  void fullClusterAcceptsOverwritesAndAFewSmallWrites() throws Exception {
     int end = fill(0, 64);
     assertTrue(end > CAPACITY * 0.97 && end < CAPACITY + RESERVE / 8, "filled " + end);
     for (int i = 0; i < 16; i++) {
@@ -132,7 +132,7 @@ final class VolumeSpaceTest {
   }
 
   @Test
-  void anIdleVolumeGivesUpItsGarbageWhenSpaceGetsShort() throws Exception {
+  void idleVolumeFreesItsGarbageWhenSpaceIsLow() throws Exception {
     assertTrue(write(0, CAPACITY / 2));
     for (int block = 0; block < CAPACITY / 2; block += 8) {
       volume.trim((long) block * BLOCK_BYTES, BLOCK_BYTES);
