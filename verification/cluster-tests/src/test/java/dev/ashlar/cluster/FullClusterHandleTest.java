@@ -68,6 +68,31 @@ class FullClusterHandleTest {
   }
 
   @Test
+  void narrowDataThatHasFilledItsDisksIsReencoded() throws IOException {
+    try (LocalCluster cluster = LocalCluster.startEmpty(1, 3, "rs-2-1", "--capacity", "64m");
+        AshlarFileSystem fs =
+            AshlarFileSystem.connect(
+                ClientConfig.of(cluster.address()).withMasterDeadline(Duration.ofSeconds(10)))) {
+      cluster.run("server", "maintenance", "server-3").mustSucceed();
+      cluster.kill("server-3");
+      assertThrows(
+          AshlarException.class,
+          () -> {
+            for (int i = 0; i < 64; i++) {
+              FixtureFiles.put(fs, "f" + i, FixtureFiles.bytes(i, RECORD_BYTES), "");
+            }
+          });
+      cluster.up();
+      cluster.run("server", "resume", "server-3").mustSucceed();
+      Await.until(
+          "the last narrow chunk is gone",
+          Duration.ofMinutes(2),
+          () -> !cluster.run("health").out().contains("DATA_NARROW"));
+      FixtureFiles.expect(fs, "f0", FixtureFiles.bytes(0, RECORD_BYTES));
+    }
+  }
+
+  @Test
   void aRefusedFsyncIsNotReportedAgainToALaterWriter() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));

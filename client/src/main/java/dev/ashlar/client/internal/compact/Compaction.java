@@ -191,8 +191,10 @@ public final class Compaction {
 
   /** Merges and re-encodes files of one policy into shared chunks. */
   private void rewrite(List<Attr> files, BooleanSupplier proceed) throws AshlarException {
+    // Narrow data frees at least as much on its disks as its copy takes, so that may use the
+    // reserve.
     Relocator relocator =
-        new Relocator(services, CodeCache.policy(files.getFirst().policy()), false, _ -> {});
+        new Relocator(services, CodeCache.policy(files.getFirst().policy()), narrowOnly, _ -> {});
     List<Attr> finished = new ArrayList<>();
     for (Attr file : files) {
       try {
@@ -283,7 +285,7 @@ public final class Compaction {
                   batch,
                   part -> {
                     Relocator relocator =
-                        new Relocator(services, CodeCache.policy(policy), false, _ -> {});
+                        new Relocator(services, CodeCache.policy(policy), true, _ -> {});
                     relocate(part, relocator, proceed);
                     compacted += relocator.movedBytes() > 0 ? part.size() : 0;
                   }));
