@@ -126,6 +126,7 @@ final class CommandFiles {
     // In reverse order, each command line comes before those that it starts with.
     Map<String, String> options = new TreeMap<>(Comparator.reverseOrder());
     Map<String, TreeSet<String>> next = new LinkedHashMap<>();
+    next.put("", new TreeSet<>(List.of("help")));
     for (CliCommand command : commands()) {
       List<String> spellings =
           Stream.concat(
@@ -152,11 +153,12 @@ final class CommandFiles {
       local current=${COMP_WORDS[COMP_CWORD]} line='' words='' word skip=''
       for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
         case $skip$word in
-          --cluster | --credentials) skip=- ;;
+          --cluster | --credentials | [:=] | -[:=]) skip=- ;; # bash makes words of : and =
           -*) skip='' ;;
           *) line+="$word " ;;
         esac
       done
+      [ -z "$skip" ] || return 0 # a value, for which the shell offers files
       line=${line#help }
       if [[ $current == -* ]]; then
         case $line in

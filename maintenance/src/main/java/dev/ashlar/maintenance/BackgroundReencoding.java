@@ -115,9 +115,12 @@ final class BackgroundReencoding implements Job {
 
   @Override
   public List<JobStatus.Count> progress() {
-    return List.of(
-        new JobStatus.Count("files_done", filesDone.get()),
-        new JobStatus.Count("chunks_left", assignments.get().narrowChunks()));
+    JobStatus.Count done = new JobStatus.Count("files_done", filesDone.get());
+    Assignment assigned = assignments.get();
+    // One process reports the cluster's total, so that the metric can be summed.
+    return assigned.primary()
+        ? List.of(done, new JobStatus.Count("chunks_left", assigned.narrowChunks()))
+        : List.of(done);
   }
 
   @Override

@@ -156,7 +156,13 @@ public final class ScheduledSnapshots implements Job {
                 history, names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
     snapshotsDone.addAndGet(taken ? 0 : 1);
     for (String old : expired.subList(0, Math.min(expired.size(), MAX_REMOVALS))) {
-      history.remove(old);
+      try {
+        history.remove(old);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.NOT_FOUND) { // a user or another process was first
+          throw e;
+        }
+      }
     }
     if (lock.isPositive() && !locked) {
       history.lock(

@@ -134,6 +134,7 @@ public final class Worker implements AutoCloseable {
               boolean completed = !job.isDue() || runner.run(job);
               Thread.sleep(completed || job.pause().compareTo(RETRY) > 0 ? job.pause() : RETRY);
             }
+            runner.reset();
           } catch (AshlarException | RuntimeException e) {
             var _ =
                 closed

@@ -58,12 +58,19 @@ public final class PolicyCommand extends ActionCommand {
         Action.of(
             "default [POLICY]",
             "show or change the cluster's policy for new files whose directories set none",
-            PolicyCommand::showOrSetDefault));
+            PolicyCommand::showOrSetDefault,
+            CommandOptions.flag("force", "accept a policy without redundancy")));
   }
 
   private static void showOrSetDefault(Invocation in) throws UsageException, IOException {
     String policy =
         in.operands().isEmpty() ? null : CommandOptions.policy("POLICY", in.operands().getFirst());
+    if (policy != null && Policy.parse(policy).m() == 0 && !in.has("force")) {
+      throw new FailedException(
+          "With "
+              + policy
+              + ", one failed disk would destroy new files and the metadata backups: choose a policy with parity, or add --force");
+    }
     try (Connection connection = Connection.open(in)) {
       PrintStream out = in.terminal().out();
       if (policy == null) {

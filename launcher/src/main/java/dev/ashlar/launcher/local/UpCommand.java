@@ -191,7 +191,10 @@ public final class UpCommand extends DescribedCommand {
               + kept
               + ", which cannot be changed to "
               + requested
-              + ": omit the option, or create a new cluster in another --dir");
+              + ": omit the option, "
+              + (flag.equals("policy")
+                  ? "and use 'ashlar policy default'"
+                  : "or create a new cluster in another --dir"));
     }
   }
 

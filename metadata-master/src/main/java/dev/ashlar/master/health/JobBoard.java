@@ -45,6 +45,10 @@ public final class JobBoard {
   private final SequencedMap<String, Received> workers = new LinkedHashMap<>();
   private final SequencedMap<String, Received> gateways = new LinkedHashMap<>();
   private String primary;
+
+  /** The last report of a primary, which is shown while all processes are silent. */
+  private List<ReportJob> primaryJobs = List.of();
+
   private long checkedInNs;
   private boolean expectsWorkers;
 
@@ -79,15 +83,17 @@ public final class JobBoard {
   public synchronized Share checkIn(CheckIn worker) {
     String name = name(worker.master());
     checkedInNs = world.nanoTime();
-    store(
-        workers,
-        name,
-        worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList());
+    List<ReportJob> jobs =
+        worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList();
+    store(workers, name, jobs);
     expire();
     List<String> live = workers.keySet().stream().sorted().toList();
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
     if (!termIsNew && !live.contains(primary)) {
       primary = live.getFirst();
+    }
+    if (name.equals(primary)) {
+      primaryJobs = jobs.stream().map(job -> new ReportJob(job.status(), List.of())).toList();
     }
     return new Share(name.equals(primary), live.indexOf(name), live.size());
   }
@@ -126,7 +132,9 @@ public final class JobBoard {
 
   private synchronized List<ReportJob> received() {
     expire();
-    return Stream.concat(workers.values().stream(), gateways.values().stream())
+    Stream<Received> processes =
+        workers.isEmpty() ? Stream.of(new Received(0, primaryJobs)) : workers.values().stream();
+    return Stream.concat(processes, gateways.values().stream())
         .flatMap(received -> received.jobs.stream())
         .sorted(
             Comparator.comparing((ReportJob job) -> job.status().name())

@@ -63,6 +63,7 @@ class JobBoardTest {
     assertEquals(List.of("JOB_FAILING"), codes());
     seconds += 6;
     assertEquals(List.of(), codes());
+    assertEquals("backup", board.statuses().getFirst().name());
     seconds += 60;
     assertEquals(List.of("MAINTENANCE_DOWN"), codes());
     checkIn("m1");

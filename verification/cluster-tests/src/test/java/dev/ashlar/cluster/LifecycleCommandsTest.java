@@ -73,6 +73,7 @@ class LifecycleCommandsTest {
       cluster.start();
       cluster.run("put", file, "/old").mustSucceed();
       expect(cluster.run("policy", "default", "rs-6-3"), 1, "needs 9 disks");
+      expect(cluster.run("policy", "default", "mirror-1"), 1, "--force");
       expect(cluster.run("policy", "default", "mirror-3"), 0, "is now mirror-3");
       cluster.stopMasters();
       cluster.start();

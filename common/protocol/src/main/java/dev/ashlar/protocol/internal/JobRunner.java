@@ -88,6 +88,17 @@ public final class JobRunner {
     }
   }
 
+  /** Forgets the figures, because another process continues the job. */
+  public synchronized void reset() {
+    current = () -> {};
+    failingSinceNs.clear();
+    rounds = 0;
+    lastSuccessMs = 0;
+    lastErrorMs = 0;
+    lastError = "";
+    lastingFailures = List.of();
+  }
+
   /** The status, and the failures that last long enough for health. */
   public ReportJob report() {
     Job job;
