@@ -9,14 +9,12 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.Comparator;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The keys with which S3 clients sign their requests. Get this object from {@link
  * AshlarFileSystem#accessKeys}. In a secure cluster, all but {@link #verify} need admin
  * credentials. Thread-safe.
  */
-@NullMarked
 public final class AccessKeys {
   private static final String ID_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
   private static final String SECRET_CHARACTERS = ID_CHARACTERS + "abcdefghijklmnopqrstuvwxyz0189";

@@ -3,7 +3,6 @@ package dev.ashlar.client;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.NodeRequest;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,5 +11,4 @@ import org.jspecify.annotations.Nullable;
  * @param attr null if the name does not exist
  * @param staleLinks the remembered names that no longer lead to their inodes
  */
-@NullMarked
 public record CheckedLookup(@Nullable Attr attr, List<NodeRequest.Link> staleLinks) {}

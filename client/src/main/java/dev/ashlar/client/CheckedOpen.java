@@ -2,7 +2,6 @@ package dev.ashlar.client;
 
 import dev.ashlar.protocol.message.NodeRequest;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The result of an open that also checked remembered names.
@@ -10,5 +9,4 @@ import org.jspecify.annotations.NullMarked;
  * @param file the caller closes it, also if a link is stale
  * @param staleLinks the remembered names that no longer lead to their inodes
  */
-@NullMarked
 public record CheckedOpen(OpenFile file, List<NodeRequest.Link> staleLinks) {}

@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The usage and the limits of directory trees. Get this object from {@link
@@ -20,7 +19,6 @@ import org.jspecify.annotations.NullMarked;
  * <p>A change that exceeds a quota fails with NO_SPACE, and {@link #isExceeded} tells that from a
  * full cluster.
  */
-@NullMarked
 public final class DirectoryQuotas {
   private final ClientServices services;
 

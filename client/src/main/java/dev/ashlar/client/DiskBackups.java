@@ -22,14 +22,12 @@ import java.util.function.Consumer;
 import java.util.zip.Deflater;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterOutputStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The metadata backups on a cluster's own disks. The caller supplies and interprets their bytes,
  * which are compressed here. Get this object from {@link ClusterAdmin#diskBackups}. Thread-safe.
  */
-@NullMarked
 public final class DiskBackups {
   private static final int BUFFER_BYTES = 1 << 20;
 

@@ -19,14 +19,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Creates many small files in one directory with one chunk and one commit, from a single thread.
  * Each file is created completely or not at all. Not thread-safe.
  */
-@NullMarked
 public final class FileBatch {
   /** The maximum number of files in a batch. */
   public static final int MAX_FILES = CommitFiles.MAX_FILES;

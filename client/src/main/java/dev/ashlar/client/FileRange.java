@@ -2,13 +2,11 @@ package dev.ashlar.client;
 
 import dev.ashlar.protocol.message.Attr;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Bytes of one version of a file. A {@link FileReader} keeps a version available after the file has
  * changed.
  */
-@NullMarked
 public record FileRange(Attr file, long offset, long length) {
   public FileRange {
     Objects.checkFromIndexSize(offset, length, file.size());

@@ -20,7 +20,6 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +27,6 @@ import org.jspecify.annotations.Nullable;
  * Get this object from {@link AshlarFileSystem#objects}. It needs feature level 4, and credentials
  * without limits. Thread-safe.
  */
-@NullMarked
 public final class ObjectStore {
   private final ClientServices services;
   private final String root;

@@ -2,13 +2,11 @@ package dev.ashlar.client;
 
 import dev.ashlar.protocol.message.PosixCommand;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Options of a {@link PosixFileSystem}; start from {@link #DEFAULT}. Both have an effect from
  * feature level 4 on.
  */
-@NullMarked
 public final class PosixOptions {
   public static final PosixOptions DEFAULT = new PosixOptions(Duration.ZERO, false);
 

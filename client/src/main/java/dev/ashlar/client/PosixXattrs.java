@@ -12,7 +12,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * {@link Acl#ACCESS} and {@link Acl#DEFAULT}. The absence of {@code system.} and {@code security.}
  * attributes may be half a second old, because Linux asks for those all the time. Thread-safe.
  */
-@NullMarked
 public final class PosixXattrs {
   private final AshlarFileSystem fs;
   private final OpenFileTable files;

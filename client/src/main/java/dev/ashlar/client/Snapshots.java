@@ -29,7 +29,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The snapshots of directories. Get this object from {@link AshlarFileSystem#snapshots}. It needs
@@ -38,7 +37,6 @@ import org.jspecify.annotations.NullMarked;
  * <p>A snapshot is read like any other directory, from its {@linkplain Snapshot#root root} or under
  * the path {@code DIR/.snapshots/NAME}. Its files can be cloned.
  */
-@NullMarked
 public final class Snapshots {
   /** Receives the items of a paged answer. */
   @FunctionalInterface

@@ -16,7 +16,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * snapshots, and volumes that are attached or have snapshots. The masters cannot enforce this,
  * because the volume commands use the same operations. Thread-safe.
  */
-@NullMarked
 public final class VolumeGuard {
   private static final int PAGE_ENTRIES = 200;
 

@@ -7,12 +7,10 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Looks the base paths of {@link Change}s up in a snapshot. It follows no link. Not thread-safe.
  */
-@NullMarked
 final class BasePaths {
   /**
    * An object of the base.

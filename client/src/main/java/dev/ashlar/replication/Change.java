@@ -4,7 +4,6 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * records last. The stream of a volume has only {@link Data} and {@link Hole} between its header
  * and its end.
  */
-@NullMarked
 public sealed interface Change {
   /** The most bytes in one {@link Data}. */
   int MAX_DATA_BYTES = 1 << 20;

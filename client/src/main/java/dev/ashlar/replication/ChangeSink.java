@@ -2,10 +2,8 @@ package dev.ashlar.replication;
 
 import java.io.IOException;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /** Receives the records of a transfer, in order. */
-@NullMarked
 public interface ChangeSink {
   void accept(Change change) throws IOException;
 

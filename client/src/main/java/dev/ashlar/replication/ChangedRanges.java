@@ -5,7 +5,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  * a chunk are equal. A relocation during the comparison can only add ranges. The versions must stay
  * readable.
  */
-@NullMarked
 public final class ChangedRanges {
   private static final int PAGE = 1_000;
 

@@ -14,14 +14,12 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Where the receiver of one transfer already has shared data: in files of the base, and in new
  * files that were sent before. Only {@link #search} is thread-safe.
  */
-@NullMarked
 final class CloneIndex {
   /** A full index starts over, and so forgets the new files. */
   private static final int MAX_EXTENTS = 250_000;

@@ -9,14 +9,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the content of one file of a snapshot, or the ranges in which it differs from an earlier
  * version.
  */
-@NullMarked
 final class ContentSender {
   private static final int MAX_PIECES = 256;
 

@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param notices receives messages for the user
  */
-@NullMarked
 public record DirectoryReplica(
     AshlarFileSystem fs, World world, String path, Consumer<String> notices) implements Replica {
   private long directory() throws AshlarException {

@@ -11,7 +11,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * which may run on another thread. Larger content is written at once and committed now and then, so
  * that the size of a new file tells an interrupted transfer where to resume.
  */
-@NullMarked
 final class FileEditor {
   private static final long COMMIT_BYTES = 128L << 20;
   private static final int MAX_COLLECTED = 64;

@@ -13,13 +13,11 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Refuses a transfer before its first change if its result exceeds a quota, or lacks a directory
  * that must stay. In doubt it lets the transfer start, which is then undone if it fails.
  */
-@NullMarked
 final class Forecast {
   /** Due to a concurrent change, or to an invalid stream that the transfer itself reports. */
   private static final Set<ErrorCode> INCONCLUSIVE =

@@ -8,13 +8,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.atomic.LongAccumulator;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Whether a directory has changed since a transfer into it stopped. A running transfer sets the
  * change time of its {@link Trash} regularly, so all times come from the masters' clock.
  */
-@NullMarked
 enum LateChanges {
   NONE,
 

@@ -11,13 +11,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Tells where the files of a walk are in another state of the tree, with one request for each page.
  */
-@NullMarked
 final class Locator {
   private final AshlarFileSystem fs;
   private final long tree;

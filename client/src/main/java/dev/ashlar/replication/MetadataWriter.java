@@ -9,10 +9,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import org.jspecify.annotations.NullMarked;
 
 /** Gives an object the owner, extended attributes, mode and time of its {@link Change.Metadata}. */
-@NullMarked
 record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
   private static final int PERMISSIONS = 07777;
 

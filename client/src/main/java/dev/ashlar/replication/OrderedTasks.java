@@ -9,13 +9,11 @@ import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Runs tasks in the background, and their follow-up steps in order on the calling thread. A step
  * runs only after all earlier tasks have ended. For one thread.
  */
-@NullMarked
 public final class OrderedTasks implements AutoCloseable {
   /** Enough for small files to share their commits, and to hide the latency of the masters. */
   private static final int WINDOW = 64;

@@ -11,13 +11,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Lets a transfer exceed the quotas of its tree until it ends, because it adds some objects before
  * it removes or shrinks others. Only its result must fit. Below feature level 5, each step must.
  */
-@NullMarked
 final class Overdraft implements AutoCloseable {
   /**
    * @param bytes those of the files that have a name

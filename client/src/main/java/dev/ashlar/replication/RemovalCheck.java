@@ -20,14 +20,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the directories of a tree that the masters would refuse to remove, before anything is
  * removed. The masters decide in the end, so a concurrent change can still stop a removal midway.
  */
-@NullMarked
 final class RemovalCheck {
   private static final int WRITE_AND_SEARCH = 3;
 

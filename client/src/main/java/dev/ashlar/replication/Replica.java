@@ -11,11 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** One side of a replication: a directory or a volume, with its snapshots. */
-@NullMarked
 public interface Replica {
   /** A snapshot. The guid is the same on both sides. */
   record Point(String name, long guid, long createdNs) {}

@@ -7,7 +7,6 @@ import dev.ashlar.replication.internal.ReplicationJob;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Brings a copy up to date with its source. It keeps no state of its own: the snapshots on both
@@ -17,7 +16,6 @@ import org.jspecify.annotations.NullMarked;
  * @param keep how many of its snapshots the copy keeps
  * @param progress receives each record
  */
-@NullMarked
 public record Replicator(
     World world, Replica from, Replica to, String target, int keep, Consumer<Change> progress) {
   private ReplicationJob job() {

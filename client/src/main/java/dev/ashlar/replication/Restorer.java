@@ -22,13 +22,11 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Returns a live tree to one of its snapshots, by undoing the differences. Data is cloned, never
  * copied. It is not atomic; after an interruption, run it again.
  */
-@NullMarked
 public final class Restorer {
   /** Starts the name of the snapshot that keeps what a restore replaces. */
   public static final String SAFETY_PREFIX = "before-restore-";

@@ -6,7 +6,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Gives a restored directory the quota and the schedule that it had in the snapshot. It replaces
@@ -14,7 +13,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * @param notices receives a sentence for each setting that comes back or cannot
  */
-@NullMarked
 record SettingsRestorer(
     AshlarFileSystem fs, TreeReply.Snapshot snapshot, Consumer<String> notices) {
 

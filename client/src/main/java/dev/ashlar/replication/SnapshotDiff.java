@@ -9,11 +9,9 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Lists what was added, removed, changed and renamed between two states of a directory. */
-@NullMarked
 public final class SnapshotDiff {
   /** The kinds of change. */
   public enum Kind {

@@ -13,14 +13,12 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.FileChannel;
 import java.util.Arrays;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Reads a stream, which may come from anywhere. It checks the checksums and the form of each
  * record; their order is left to the receiver. Fails with CORRUPT or INVALID. The source stays
  * open.
  */
-@NullMarked
 public final class StreamReader {
   /** How far {@link #preview} reads ahead in a source that cannot be read twice. */
   private static final int PREVIEW_BYTES = 8 << 20;

@@ -10,10 +10,8 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
-import org.jspecify.annotations.NullMarked;
 
 /** Writes records as a stream; see docs/design/FORMATS.md. The target stays open. */
-@NullMarked
 public final class StreamWriter implements ChangeSink {
   static final byte[] MAGIC = "ASHLAR STREAM 1\n".getBytes(StandardCharsets.US_ASCII);
   static final int MAX_RECORD_BYTES = 16 << 20;

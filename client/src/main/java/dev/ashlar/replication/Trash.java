@@ -8,13 +8,11 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A directory that keeps the objects that lose their names during a transfer until its end, so that
  * they can get other names and the transfer can be undone.
  */
-@NullMarked
 final class Trash {
   private final AshlarFileSystem fs;
   private final long parent;

@@ -21,7 +21,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  * that has replaced a similar one under the same name counts as that one. So a tree that was
  * restored, or saved by an editor, differs only where its content does. Not thread-safe.
  */
-@NullMarked
 final class TreeDifferences {
   private static final int PAGE = 1_000;
 

@@ -17,7 +17,6 @@ import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +24,6 @@ import org.jspecify.annotations.Nullable;
  * are looked up in that snapshot one name at a time, and everything else goes by inode, so no
  * record can reach outside of the directory. For one thread.
  */
-@NullMarked
 final class TreeEditor implements ChangeSink, AutoCloseable {
   /** The kinds of transfer. */
   enum Mode {

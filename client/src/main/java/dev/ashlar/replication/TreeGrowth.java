@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Each amount is booked under the base path of its directory. Where that directory ends up is
  * known only after the last record. A moved directory is subtracted and added as a whole.
  */
-@NullMarked
 final class TreeGrowth implements ChangeSink {
   private static final String REMOVED = "";
 

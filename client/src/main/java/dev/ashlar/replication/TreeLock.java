@@ -7,12 +7,10 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Keeps two transfers from changing one directory at a time. The lock ends when its process dies.
  */
-@NullMarked
 final class TreeLock implements AutoCloseable {
   /** Outlasts the lease of a process that was killed. */
   private static final Duration WAIT = Duration.ofSeconds(35);

@@ -18,7 +18,6 @@ import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  * snapshot in one step at the end. If it is left behind, the same transfer resumes, and any other
  * one undoes it first.
  */
-@NullMarked
 public final class TreeReceiver implements Replica.Receiver {
   /** The name of the marker, also among the snapshots of a volume. */
   public static final String MARKER = ReceiveMarker.NAME;

@@ -19,14 +19,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Turns the difference between two states of a directory into {@link Change}s. Its work follows the
  * change, and its memory only the number of new files with several names. For one transfer.
  */
-@NullMarked
 final class TreeSender implements AutoCloseable {
   /** The extended attribute that holds the policy of a directory. */
   static final String POLICY = "ashlar.policy";

@@ -14,10 +14,8 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /** Deletes and clones whole trees. Neither is atomic. */
-@NullMarked
 public record Trees(AshlarFileSystem fs, World world) {
   /**
    * Fails with NOT_EMPTY if a directory of the tree has a snapshot, or a quota, a schedule or a

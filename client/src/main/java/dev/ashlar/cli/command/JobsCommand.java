@@ -13,10 +13,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar jobs}: shows the background jobs and the leader's duties. */
-@NullMarked
 final class JobsCommand extends DescribedCommand {
   JobsCommand() {
     super(

@@ -16,10 +16,8 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** journal: lists fsync journals, or salvages one that cannot be recovered. */
-@NullMarked
 final class JournalsCommand extends CompoundCommand {
   /** A journal in the JSON output. */
   public record Row(String path, long inode, List<String> disks, String state, String problem) {

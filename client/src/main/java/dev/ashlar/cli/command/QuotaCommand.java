@@ -18,11 +18,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar quota}: limits the size of directory trees. */
-@NullMarked
 public final class QuotaCommand extends ActionCommand {
   private static final String NONE = "none";
 

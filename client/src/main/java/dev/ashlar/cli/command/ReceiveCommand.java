@@ -11,10 +11,8 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.DirectoryReplica;
 import java.io.IOException;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar receive}: applies a stream to a directory. */
-@NullMarked
 public final class ReceiveCommand extends FileCommand {
   public ReceiveCommand() {
     super(

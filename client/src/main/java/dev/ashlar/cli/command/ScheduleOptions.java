@@ -10,14 +10,12 @@ import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
 import java.util.List;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The options of a snapshot schedule, for a directory or a volume.
  *
  * @param everyMs 0 removes the schedule
  */
-@NullMarked
 public record ScheduleOptions(long everyMs, int keep) {
   private static final int DEFAULT_KEEP = ScheduleChange.DEFAULT_KEEP;
 

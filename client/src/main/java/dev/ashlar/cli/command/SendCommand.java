@@ -10,10 +10,8 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.DirectoryReplica;
 import java.io.IOException;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar send}: writes a snapshot of a directory as a stream. */
-@NullMarked
 public final class SendCommand extends FileCommand {
   public SendCommand() {
     super(

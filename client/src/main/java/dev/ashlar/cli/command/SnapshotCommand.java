@@ -32,11 +32,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar snapshot}: manages the snapshots of directories. */
-@NullMarked
 public final class SnapshotCommand extends ActionCommand {
   private record Listed(
       String directory,

@@ -12,14 +12,12 @@ import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the committed blocks of a chunk with the disk listings. The listings may be outdated, so
  * a suspected fault is confirmed with the leader and the block's server. Not thread-safe.
  */
-@NullMarked
 record ChunkChecker(FsckCluster cluster, DiskListings listings) {
   /** The maximum number of attempts to check a chunk that keeps changing. */
   static final int MAX_ATTEMPTS = 5;

@@ -5,14 +5,12 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ChunkPlace;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A file's reference to a chunk.
  *
  * @param index the position of the chunk in the file
  */
-@NullMarked
 record ChunkUse(String path, int index, Policy policy) {
   /** Returns the indexes of the blocks that are stored; empty blocks are not. */
   List<Integer> storedBlocks(ChunkPlace chunk) {

@@ -10,13 +10,11 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Reads and verifies chunks in the background, for {@code fsck --verify}. Only the owning thread
  * may call its methods.
  */
-@NullMarked
 final class ContentVerifier {
   private static final int PARALLEL = 8;
 

@@ -12,11 +12,9 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The blocks that each reachable disk held at the start of an fsck run. Not thread-safe. */
-@NullMarked
 final class DiskListings {
   private static final int PAGE = 1_000;
   private static final int PARALLEL = 8;

@@ -1,9 +1,6 @@
 package dev.ashlar.cli.fsck;
 
-import org.jspecify.annotations.NullMarked;
-
 /** A set of ids in {@link ScratchSpace}, one bit each where they are dense. Not thread-safe. */
-@NullMarked
 final class IdSet {
   private final SparseArray words;
 

@@ -16,7 +16,6 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +24,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe. After an I/O error every access throws {@link UncheckedIOException}.
  */
-@NullMarked
 final class ScratchSpace implements AutoCloseable {
   private static final int PAGE_WORDS = 512;
   private static final int PAGE_BYTES = PAGE_WORDS * Long.BYTES;

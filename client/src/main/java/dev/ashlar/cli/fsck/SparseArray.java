@@ -1,12 +1,9 @@
 package dev.ashlar.cli.fsck;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * An array of longs with unsigned 64-bit indexes, all 0 at first: a radix tree in {@link
  * ScratchSpace}. Not thread-safe.
  */
-@NullMarked
 final class SparseArray {
   private static final int NODE_BITS = 6;
   private static final int NODE_WORDS = 1 << NODE_BITS;

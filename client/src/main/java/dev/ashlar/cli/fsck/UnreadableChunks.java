@@ -1,13 +1,11 @@
 package dev.ashlar.cli.fsck;
 
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers unreadable chunks in {@link ScratchSpace}, so that each file that refers to one is
  * named once. Files must come one after the other. Not thread-safe.
  */
-@NullMarked
 final class UnreadableChunks {
   private final ScratchSpace scratch;
   private final SparseArray problemByChunk;

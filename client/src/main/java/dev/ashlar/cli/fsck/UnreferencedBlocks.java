@@ -10,14 +10,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Classifies the listed blocks that no file references. Most belong to writes or deletions in
  * progress. The rest are reported unless they disappear soon: the masters need a few seconds to
  * notice the surplus blocks of a disk that has returned. Not thread-safe.
  */
-@NullMarked
 final class UnreferencedBlocks {
   private static final int PAGE = 1_000;
 

@@ -11,7 +11,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * @param lost unreadable ranges, in offsets of the volume and not of its log
  * @param detail other consequences, or empty
  */
-@NullMarked
 public record VolumeLoss(String name, List<Range> lost, String detail) {
   /** A volume's log in a snapshot of its directory or of the root. */
   private static final Pattern FROZEN_LOG =

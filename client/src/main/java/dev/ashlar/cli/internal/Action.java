@@ -10,7 +10,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.commons.cli.CommandLine;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * One sub-command of a {@link CompoundCommand}.
@@ -20,7 +19,6 @@ import org.jspecify.annotations.NullMarked;
  *     that runs without operands
  * @param aliases further names
  */
-@NullMarked
 public record Action(
     String usage, String summary, Handler handler, List<Option> options, List<String> aliases) {
   /** Each of these words is accepted wherever the other ends a name. */

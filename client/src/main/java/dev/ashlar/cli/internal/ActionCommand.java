@@ -4,10 +4,8 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /** A compound command whose released {@code run} does not declare InterruptedException. */
-@NullMarked
 public abstract class ActionCommand extends CompoundCommand {
   protected ActionCommand(String name, String summary, String details, String... examples) {
     super(name, summary, details, examples);

@@ -11,10 +11,8 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 
 /** A command whose first operands select an {@link Action}, such as {@code volume create}. */
-@NullMarked
 public abstract class CompoundCommand extends DescribedCommand {
   private static final int EXAMPLES_IN_OVERVIEW = 3;
 

@@ -2,13 +2,11 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.CliCommand;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A command with the texts for its help page, its completion and the reference. All commands are
  * constructed at each start, so the texts should be constants.
  */
-@NullMarked
 public abstract class DescribedCommand implements CliCommand {
   private final String usage;
   private final String summary;

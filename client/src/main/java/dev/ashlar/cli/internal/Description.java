@@ -3,14 +3,12 @@ package dev.ashlar.cli.internal;
 import dev.ashlar.cli.CliCommand;
 import java.util.List;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The content of a help page.
  *
  * @param usage the command line after the program's name
  */
-@NullMarked
 public record Description(
     String usage, String summary, String details, List<Option> options, List<String> examples) {
   /** Describes the action that the operands select, or else the whole command. */

@@ -7,11 +7,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The options and the output of snapshot locks, for directories and volumes. */
-@NullMarked
 public final class LockOptions {
   private LockOptions() {}
 

@@ -16,11 +16,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The options of a command that changes a schedule. Those that are null keep their values. */
-@NullMarked
 public record ScheduleChange(
     @Nullable Long everyMs,
     @Nullable Integer keep,

@@ -13,13 +13,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Converts between local paths and the text form of {@link FileNames} without losing bytes. The JDK
  * decodes bytes that are not UTF-8 to U+FFFD, and keeps them only in a path's URI.
  */
-@NullMarked
 public final class LocalPaths {
   private static final String REPLACEMENT = "\uFFFD";
   private static final Path ROOT = Path.of("/");

@@ -4,7 +4,6 @@ import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Checks that names from the operating system are valid UTF-8.
@@ -12,7 +11,6 @@ import org.jspecify.annotations.NullMarked;
  * @deprecated use {@link LocalPaths}, which converts any name
  */
 @Deprecated
-@NullMarked
 public final class Utf8 {
   private Utf8() {}
 

@@ -6,11 +6,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
 import java.nio.file.Path;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code --credentials DIR}, which defaults to ASHLAR_CREDENTIALS. An empty value means none. */
-@NullMarked
 public final class CredentialsOption {
   public static final String NAME = "credentials";
 

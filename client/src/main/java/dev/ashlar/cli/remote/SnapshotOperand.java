@@ -8,10 +8,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
-import org.jspecify.annotations.NullMarked;
 
 /** The operand {@code DIR@NAME}. */
-@NullMarked
 public record SnapshotOperand(String path, String name) {
   /** The last {@code @} ends the directory, whose names may contain that character. */
   public static SnapshotOperand parse(String operand) throws UsageException {

@@ -18,14 +18,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses a put or cp before its first change if its result exceeds a quota. A source that the copy
  * will report and skip counts for nothing. Without a quota at the target, it reads no source.
  */
-@NullMarked
 final class CopyForecast {
   /** An object that is to be copied. */
   interface Source {

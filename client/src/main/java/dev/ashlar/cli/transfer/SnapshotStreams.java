@@ -13,10 +13,8 @@ import java.io.IOException;
 import java.nio.channels.Channels;
 import java.util.function.Consumer;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 
 /** Sends and receives the streams of directories and volumes on the standard streams. */
-@NullMarked
 public final class SnapshotStreams {
   /** Opens a directory or volume, given the receiver of its messages. */
   @FunctionalInterface

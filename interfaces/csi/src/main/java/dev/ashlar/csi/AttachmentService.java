@@ -8,10 +8,8 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /** Gives each block volume to one node at a time. Shared directories need no attachment. */
-@NullMarked
 record AttachmentService(Cluster cluster) {
   /** The key in the publish context that names the node. */
   static final String NODE = "node";

@@ -12,10 +12,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /** The mapped volumes of this node, and their file systems. */
-@NullMarked
 record BlockDevices(Cluster cluster, Mounter mounter) {
   private static final int BLKID_FOUND_NOTHING = 2;
   private static final Pattern STALE =

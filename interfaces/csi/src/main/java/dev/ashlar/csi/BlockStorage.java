@@ -16,11 +16,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Block volumes. */
-@NullMarked
 record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
 

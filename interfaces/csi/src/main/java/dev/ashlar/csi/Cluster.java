@@ -4,7 +4,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import java.io.IOException;
 import java.util.List;
 import java.util.OptionalLong;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * What the driver keeps in a cluster. It has no other state.
@@ -16,7 +15,6 @@ import org.jspecify.annotations.NullMarked;
  * @param formatting the ids of block volumes on which mkfs has started, but may not have ended
  * @param nodes by the key of a name: that name
  */
-@NullMarked
 record Cluster(
     AshlarFileSystem fs,
     Records volumes,

@@ -23,12 +23,10 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** {@code ashlar csi}: runs the plugin or its mounter in the foreground. */
-@NullMarked
 final class CsiCommand extends DescribedCommand {
   private static final Logger LOG = LoggerFactory.getLogger(CsiCommand.class);
   private static final String SCHEME = "unix://";

@@ -16,11 +16,9 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Shared directories, whose size is their quota. */
-@NullMarked
 record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   private static final String READY = ClusterDirectories.CSI_CLAIMS;
   private static final String UNFINISHED = Records.ROOT + "/unfinished";

@@ -10,14 +10,12 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The id of a volume, {@code KIND:NAME}, or that of a snapshot, {@code KIND:NAME@SNAPSHOT}.
  *
  * @param snapshot empty for a volume
  */
-@NullMarked
 record Id(Kind kind, String name, String snapshot) {
   private static final Pattern PLAIN = Pattern.compile("[a-zA-Z0-9][\\w.-]{0,47}");
   private static final Pattern SUFFIX = Pattern.compile("-\\p{XDigit}{8}$");

@@ -5,10 +5,8 @@ import dev.ashlar.cli.internal.process.ProcessSetup;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** The entry point of {@code ashlar csi}, whose class path has gRPC. */
-@NullMarked
 public final class Main {
   private Main() {}
 

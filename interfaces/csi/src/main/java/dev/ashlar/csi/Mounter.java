@@ -12,14 +12,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Runs the commands that leave processes behind. Volumes fail when those end, so in a container
  * this is left to a {@link #remote} process that is not restarted with the plugin.
  */
 @FunctionalInterface
-@NullMarked
 interface Mounter {
   RunResponse run(RunRequest request) throws IOException, InterruptedException;
 

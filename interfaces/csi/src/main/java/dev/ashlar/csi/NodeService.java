@@ -18,10 +18,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** The calls that make volumes available on a node. The mount table is their only local state. */
-@NullMarked
 record NodeService(Cluster cluster, String node, Mounter mounter) {
   private static final Empty DONE = Empty.getDefaultInstance();
 

@@ -6,14 +6,12 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A page of a table.
  *
  * @param nextToken empty on the last page
  */
-@NullMarked
 record Page<T>(List<T> items, String nextToken) {
   private static final String TOKEN = "after:";
   private static final int KEYS_PER_REQUEST = 500;

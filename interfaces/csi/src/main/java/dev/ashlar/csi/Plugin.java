@@ -6,11 +6,9 @@ import dev.ashlar.csi.v1.Capabilities;
 import dev.ashlar.csi.v1.PluginInfo;
 import dev.ashlar.csi.v1.ProbeResponse;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Puts the services of the driver together, and describes them. */
-@NullMarked
 final class Plugin {
   static final String NAME = "csi.ashlar.dev";
 

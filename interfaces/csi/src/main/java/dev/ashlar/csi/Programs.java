@@ -9,10 +9,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Runs the programs of this host. */
-@NullMarked
 final class Programs {
   static final Duration TIMEOUT = Duration.ofMinutes(10);
 

@@ -9,13 +9,11 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A table in the cluster. Each record is a symbolic link, so it appears atomically, never changes,
  * and needs no space on a disk.
  */
-@NullMarked
 record Records(AshlarFileSystem fs, String table) {
   static final String ROOT = ClusterDirectories.CSI;
 

@@ -6,10 +6,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import org.jspecify.annotations.NullMarked;
 
 /** The errors that the standard prescribes. */
-@NullMarked
 final class Refusals {
   private Refusals() {}
 

@@ -10,11 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Checks and interprets what a request asks of a volume. */
-@NullMarked
 final class Requirements {
   static final List<String> FILE_SYSTEMS = List.of("ext4", "xfs");
   private static final long DEFAULT_BYTES = 1L << 30;

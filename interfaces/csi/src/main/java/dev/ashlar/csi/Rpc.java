@@ -31,10 +31,8 @@ import dev.ashlar.csi.v1.VolumeResponse;
 import dev.ashlar.csi.v1.VolumeStats;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoUtils;
-import org.jspecify.annotations.NullMarked;
 
 /** The gRPC methods of the driver. */
-@NullMarked
 final class Rpc {
   static final MethodDescriptor<Empty, PluginInfo> GET_PLUGIN_INFO =
       method(

@@ -12,10 +12,8 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /** The controller's calls for snapshots. */
-@NullMarked
 record SnapshotService(Cluster cluster) {
   void register(RpcServer server) {
     server.add(Rpc.CREATE_SNAPSHOT, CreateSnapshotRequest::getSourceVolumeId, this::create);

@@ -4,11 +4,9 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.Map;
 import java.util.OptionalLong;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The data of one kind of volume. Every change can be repeated after a crash. */
-@NullMarked
 interface Storage {
   /** Empty if the volume does not exist. A directory without a quota has 0. */
   OptionalLong size(Id volume) throws IOException;

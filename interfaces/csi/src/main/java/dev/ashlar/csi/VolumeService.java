@@ -26,11 +26,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The controller's calls that create, list, expand and delete volumes. */
-@NullMarked
 record VolumeService(Cluster cluster) {
   /** Stands for an absent field of a record. */
   private static final String NONE = "-";

@@ -9,10 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.hadoop.util.Shell;
-import org.jspecify.annotations.NullMarked;
 
 /** Maps between names and numbers with a database of this host. Thread-safe. */
-@NullMarked
 final class Accounts {
   static final Accounts USERS = new Accounts("passwd");
   static final Accounts GROUPS = new Accounts("group");

@@ -24,10 +24,8 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.StreamCapabilities;
 import org.apache.hadoop.fs.VectoredReadUtils;
-import org.jspecify.annotations.NullMarked;
 
 /** Reads the version of a file that was current when it was opened. Thread-safe. */
-@NullMarked
 final class ClusterInputStream extends FSInputStream
     implements ByteBufferReadable, ByteBufferPositionedReadable, CanUnbuffer, StreamCapabilities {
   /** Smaller sequential reads go through a buffer of this size. */

@@ -11,11 +11,9 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.StreamCapabilities;
 import org.apache.hadoop.fs.Syncable;
 import org.apache.hadoop.fs.impl.StoreImplementationUtils;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Appends to a file. Both hflush and hsync make the data durable and visible. Thread-safe. */
-@NullMarked
 final class ClusterOutputStream extends OutputStream implements Syncable, StreamCapabilities {
   private static final int BUFFER_BYTES = 64 << 10;
 

@@ -21,10 +21,8 @@ import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.io.MultipleIOException;
-import org.jspecify.annotations.NullMarked;
 
 /** Changes the content of files, with one writer for each. Thread-safe. */
-@NullMarked
 final class Content implements Closeable {
   /** Others may be creating the same file. */
   private static final int MAX_ATTEMPTS = 20;

@@ -13,12 +13,10 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Deletes a tree in one step by giving it a hidden name, and then empties it. */
-@NullMarked
 record DeletedTrees(AshlarFileSystem fs, Trees trees) {
   private static final Logger LOG = LoggerFactory.getLogger(DeletedTrees.class);
   private static final String PREFIX = ".ashlar-deleted-";

@@ -10,10 +10,8 @@ import org.apache.hadoop.fs.ParentNotDirectoryException;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
 import org.apache.hadoop.security.AccessControlException;
-import org.jspecify.annotations.NullMarked;
 
 /** Turns the errors of a cluster into the exceptions that Hadoop's callers expect. */
-@NullMarked
 final class Errors {
   private Errors() {}
 

@@ -12,11 +12,9 @@ import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.RemoteIterator;
 import org.apache.hadoop.fs.XAttrSetFlag;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The same file system for {@code FileContext}. */
-@NullMarked
 public final class HadoopAbstractFileSystem extends DelegateToFileSystem {
   /** Hadoop calls this by reflection. */
   public HadoopAbstractFileSystem(URI uri, Configuration conf)

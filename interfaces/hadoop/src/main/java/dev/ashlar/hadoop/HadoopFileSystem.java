@@ -44,11 +44,9 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.util.Progressable;
 import org.apache.hadoop.util.functional.RemoteIterators;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The file system behind {@code ashlar://HOST:PORT/PATH}. Thread-safe. */
-@NullMarked
 public final class HadoopFileSystem extends FileSystem implements LeaseRecoverable {
   public static final String SCHEME = "ashlar";
 

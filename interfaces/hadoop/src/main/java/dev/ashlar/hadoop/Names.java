@@ -25,11 +25,9 @@ import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
 import org.apache.hadoop.fs.RemoteIterator;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.util.functional.RemoteIterators;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Finds, lists, renames and deletes by Hadoop's rules. All paths are absolute. Thread-safe. */
-@NullMarked
 final class Names {
   static final long BLOCK_BYTES = 128 << 20;
   private static final String CONCATENATED = ".ashlar-concatenated-";

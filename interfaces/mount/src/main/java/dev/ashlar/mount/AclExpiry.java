@@ -6,13 +6,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Makes the kernel forget each ACL, or its absence, soon after reading it. ACLs have no time to
  * live there, and a lookup under a new name renews the attributes but keeps the ACL. Thread-safe.
  */
-@NullMarked
 final class AclExpiry {
   /** The library may report the absence of an ACL for 400 ms. The sum is {@link Inodes#TTL}. */
   private static final Executor EXPIRY =

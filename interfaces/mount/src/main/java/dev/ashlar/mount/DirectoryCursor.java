@@ -9,13 +9,11 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Pages through a directory by name, so concurrent changes neither skip nor repeat other entries.
  * Nothing is prefetched: old attributes would replace newer ones in the kernel.
  */
-@NullMarked
 final class DirectoryCursor implements DirectoryOperations.Cursor {
   /** The offsets 1 and 2 are those of "." and "..". The positions of the names follow. */
   private static final int DOTS = 2;

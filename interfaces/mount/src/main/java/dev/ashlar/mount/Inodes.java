@@ -8,7 +8,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Translates between inodes and the kernel's nodes. Inode numbers are never reused, so they serve
@@ -17,7 +16,6 @@ import org.jspecify.annotations.NullMarked;
  * @param nameTtl how long the kernel may cache a name. It answers many calls on a cached name
  *     without a request, so only zero makes every call by path act on the current file
  */
-@NullMarked
 record Inodes(long root, PosixFileSystem posix, Duration nameTtl, LastAttributes last) {
   static final Duration TTL = Duration.ofMillis(500);
   private static final int SECTOR = 512;

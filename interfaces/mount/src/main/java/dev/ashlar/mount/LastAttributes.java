@@ -8,7 +8,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * still in use: the masters keep only regular files, and the kernel does not tell when it opens a
  * FIFO, a device or a path. Thread-safe.
  */
-@NullMarked
 final class LastAttributes {
   private static final int MAX_INODES = 65_536;
 

@@ -8,7 +8,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * A name's position is the end of its record: a length byte, the name, and the length again. Beyond
  * 1 MiB, the records move to a temporary file. Not thread-safe.
  */
-@NullMarked
 final class ListedNames implements Closeable {
   private static final int MAX_MEMORY_BYTES = 1 << 20;
 

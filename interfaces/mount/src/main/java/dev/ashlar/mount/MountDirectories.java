@@ -3,10 +3,8 @@ package dev.ashlar.mount;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.DirectoryOperations;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /** Opens and syncs directories. */
-@NullMarked
 record MountDirectories(PosixFileSystem posix, Inodes inodes, MountVolumes volumes)
     implements DirectoryOperations {
   @Override

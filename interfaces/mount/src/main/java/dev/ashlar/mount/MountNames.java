@@ -11,10 +11,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /** Implements the FUSE namespace operations. */
-@NullMarked
 record MountNames(
     PosixFileSystem posix,
     Inodes inodes,

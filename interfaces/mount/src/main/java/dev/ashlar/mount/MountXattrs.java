@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.io.IOException;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param acls whether the cluster stores access control lists, and the kernel enforces them
  */
-@NullMarked
 record MountXattrs(
     PosixFileSystem posix, Inodes inodes, HandleTable handles, AclExpiry aclExpiry, boolean acls)
     implements XattrOperations {

@@ -13,7 +13,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,7 +24,6 @@ import org.slf4j.LoggerFactory;
  * then answers ESTALE, and the kernel retries the call, but only once. So the lookups of the retry
  * keep the files and link targets that they find for a moment.
  */
-@NullMarked
 final class RetriedCalls {
   private static final Logger LOG = LoggerFactory.getLogger(RetriedCalls.class);
   private static final Executor EXPIRY =

@@ -4,10 +4,8 @@ import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Every bucket and object has the private ACL, and no other can be set. */
-@NullMarked
 record Acls(Storage storage) {
   void get(Call call) throws IOException {
     requireTarget(call.request());

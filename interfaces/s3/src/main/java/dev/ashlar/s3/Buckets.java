@@ -18,10 +18,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 
 /** The operations on whole buckets. */
-@NullMarked
 record Buckets(Storage storage) {
   private static final int MAX_LISTED = 10_000;
   private static final int PAGE = 1_000;

@@ -10,11 +10,9 @@ import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** A request whose sender is known, and its response. */
-@NullMarked
 final class Call implements AutoCloseable {
   /** The one account that all keys belong to. */
   static final String OWNER = "ashlar";

@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,7 +27,6 @@ import org.slf4j.LoggerFactory;
 /**
  * CompleteMultipartUpload. The object shares the data of the parts, and records the upload's id.
  */
-@NullMarked
 record Completion(Storage storage) {
   private static final Logger LOG = LoggerFactory.getLogger(Completion.class);
 

@@ -19,14 +19,12 @@ import java.time.Instant;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * CopyObject and UploadPartCopy. Both share the data of the source, and read it only for a new
  * checksum.
  */
-@NullMarked
 record Copies(Storage storage) {
   static final String SOURCE = "x-amz-copy-source";
 

@@ -14,10 +14,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Cross-origin resource sharing. A bucket keeps its configuration as the XML document. */
-@NullMarked
 record Cors(Storage storage) {
   private static final String ROOT = "CORSConfiguration";
   private static final String RULE = "CORSRule";

@@ -12,11 +12,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** DeleteObject and DeleteObjects. */
-@NullMarked
 record Deletes(Storage storage) {
   /** What an object must have to be deleted; null for anything. */
   private record Expected(@Nullable String etag, @Nullable String size, @Nullable String modified) {

@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  * @param etag without quotes
  * @param upload the multipart upload that made the object; empty for none
  */
-@NullMarked
 record Digest(String etag, @Nullable Checksum checksum, String upload) {
   private static final Pattern ETAG = Pattern.compile("[0-9a-f]{32}(-\\d{1,5})?");
   private static final Pattern CHECKSUM = Pattern.compile("([A-Za-z0-9+/]+={0,2})(-\\d{1,5})?");

@@ -18,10 +18,8 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 
 /** PostObject: an upload from an HTML form, with a signed policy. */
-@NullMarked
 final class FormUpload {
   private FormUpload() {}
 

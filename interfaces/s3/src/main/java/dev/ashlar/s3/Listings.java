@@ -14,11 +14,9 @@ import java.nio.charset.CharacterCodingException;
 import java.util.Base64;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** ListObjects, ListObjectsV2 and ListObjectVersions. Each object has the one version "null". */
-@NullMarked
 record Listings(Storage storage) {
   static final int MAX_KEYS = 1_000;
 

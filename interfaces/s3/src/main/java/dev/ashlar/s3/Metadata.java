@@ -13,14 +13,12 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The headers and tags that a client stores with an object.
  *
  * @param headers by their names in lower case
  */
-@NullMarked
 record Metadata(Map<String, String> headers, Map<String, String> tags) {
   /** A GET can replace each with a parameter, such as response-content-type. */
   static final List<String> STANDARD =

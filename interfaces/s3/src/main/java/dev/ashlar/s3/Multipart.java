@@ -19,11 +19,9 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Starts, fills, lists and aborts multipart uploads. */
-@NullMarked
 record Multipart(Storage storage) {
   static final int MAX_PARTS = 10_000;
 

@@ -8,11 +8,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** A part of a completed upload. */
-@NullMarked
 record Part(long offset, long size, @Nullable Checksum checksum) {
   /** Enough for 5 GiB, and 10,000 of them fit into an extended attribute. */
   private static final int SIZE_BYTES = 5;

@@ -8,7 +8,6 @@ import io.netty.handler.codec.http.HttpHeaders;
 import java.time.Instant;
 import java.util.Date;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param prefix of their names, for those about the source of a copy
  */
-@NullMarked
 record Preconditions(HttpHeaders headers, String prefix) {
   Preconditions(Request request) {
     this(request.headers(), "");

@@ -10,11 +10,9 @@ import dev.ashlar.s3.wire.S3Exception;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** PutObject. */
-@NullMarked
 record Puts(Storage storage) {
   /** For one request, as in S3. */
   static final long MAX_BYTES = 5L << 30;

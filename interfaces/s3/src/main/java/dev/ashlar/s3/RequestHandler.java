@@ -12,12 +12,10 @@ import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Authenticates and authorizes each request, runs its operation, and reports failures. */
-@NullMarked
 final class RequestHandler implements HttpServer.Handler {
   private static final Logger LOG = LoggerFactory.getLogger(RequestHandler.class);
 

@@ -12,10 +12,8 @@ import java.time.Instant;
 import java.util.Date;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
-import org.jspecify.annotations.NullMarked;
 
 /** The answer to one request. */
-@NullMarked
 final class Response {
   private static final byte[] EMPTY = {};
 

@@ -5,13 +5,11 @@ import java.nio.ByteBuffer;
 import java.nio.channels.GatheringByteChannel;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Sends a body of a known length without copying it. The head goes with the first bytes, so data
  * that cannot be read at all gets a proper error.
  */
-@NullMarked
 final class ResponseChannel implements GatheringByteChannel {
   private final Response response;
   private final int status;

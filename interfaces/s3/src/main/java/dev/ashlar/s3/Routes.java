@@ -11,11 +11,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
-@NullMarked
 final class Routes {
   /** The parameters that select an operation, or one that is missing here. */
   private static final Set<String> SUBRESOURCES =

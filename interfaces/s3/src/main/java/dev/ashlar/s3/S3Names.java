@@ -9,10 +9,8 @@ import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /** The rules for the names of buckets and objects. */
-@NullMarked
 public final class S3Names {
   public static final String BUCKET_RULE =
       "use 3 to 63 lower-case letters, digits, dots and dashes, as in a host name";

@@ -5,10 +5,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 
 /** Limits how many requests use a large share of the memory at a time. Thread-safe. */
-@NullMarked
 final class Slots {
   private static final Duration MAX_WAIT = Duration.ofSeconds(20);
 

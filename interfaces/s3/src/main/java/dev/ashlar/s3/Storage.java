@@ -19,11 +19,9 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The cluster, as the operations of a gateway see it. */
-@NullMarked
 record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
   private static final int PARALLEL_COMMANDS = 16;
 

@@ -8,10 +8,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 
 /** The tags of objects and buckets. */
-@NullMarked
 record Tags(Storage storage) {
   static final int MAX_OF_OBJECT = 10;
 

@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A key that is about to get a new object.
@@ -24,7 +23,6 @@ import org.jspecify.annotations.NullMarked;
  * <p>The preconditions are checked against the present object. The commit then requires that very
  * version, or that there is still none, so the masters decide between racing requests.
  */
-@NullMarked
 final class Target {
   @FunctionalInterface
   private interface Commit {

@@ -3,13 +3,11 @@ package dev.ashlar.s3;
 import dev.ashlar.client.FileReader;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Reads an object in steps. A step holds a slot and read-ahead memory, so it is only as large as
  * the receiver takes in half a second.
  */
-@NullMarked
 final class Transfer {
   /** A step of this size needs no slot. */
   private static final long MIN_STEP_BYTES = 128 << 10;

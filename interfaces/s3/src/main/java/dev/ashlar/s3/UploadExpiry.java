@@ -4,10 +4,8 @@ import dev.ashlar.protocol.internal.Job;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /** Aborts the multipart uploads that have been idle for too long. */
-@NullMarked
 final class UploadExpiry implements Job {
   private final Storage storage;
   private final Duration expiry;

@@ -21,7 +21,6 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +32,6 @@ import org.slf4j.LoggerFactory;
  * a part is a file in it such as {@code p00001}. Deleting the directory object ends the upload in
  * one step. Its parts are deleted afterwards, by any gateway if this one fails.
  */
-@NullMarked
 record Uploads(Storage storage) {
   static final String BUCKET = ClusterDirectories.UPLOADS;
 

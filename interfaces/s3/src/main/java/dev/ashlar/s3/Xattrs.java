@@ -10,11 +10,9 @@ import dev.ashlar.s3.wire.Uris;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The extended attributes of objects. Most hold pairs in the form of a URL's query. */
-@NullMarked
 final class Xattrs {
   static final String DIGEST = ObjectCommand.DIGEST;
   static final String METADATA = ObjectCommand.XATTR_PREFIX + "metadata";

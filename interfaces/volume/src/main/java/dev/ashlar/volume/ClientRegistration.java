@@ -12,12 +12,10 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** One gateway's entry in the {@link ClientRegistry} of a volume. Thread-safe. */
-@NullMarked
 final class ClientRegistration implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ClientRegistration.class);
 

@@ -8,7 +8,6 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The connected clients of a volume, as every process sees them.
@@ -18,7 +17,6 @@ import org.jspecify.annotations.NullMarked;
  * WriterToken} on its first line, and then {@code CONNECTED ADDRESS} for each client. {@link
  * ClientRegistration} writes both.
  */
-@NullMarked
 record ClientRegistry(Catalog catalog) {
   /** Locks from here on are of gateways whose read-only credentials cannot set attributes. */
   static final long ANONYMOUS = 1L << 60;

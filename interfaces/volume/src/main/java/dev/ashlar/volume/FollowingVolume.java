@@ -16,7 +16,6 @@ import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +24,6 @@ import org.jspecify.annotations.Nullable;
  * includes every write that was durable by then. While the log is unchanged, the query runs first,
  * so that it can share a concurrent check. Thread-safe.
  */
-@NullMarked
 final class FollowingVolume {
   /** A pin keeps garbage from being freed, so an idle reader releases it. */
   private static final long IDLE_NS = 5_000_000_000L;

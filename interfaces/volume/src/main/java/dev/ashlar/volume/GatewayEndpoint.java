@@ -11,7 +11,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +21,6 @@ import org.slf4j.LoggerFactory;
  *
  * @param socket a digest, or empty if the endpoint is unknown
  */
-@NullMarked
 record GatewayEndpoint(String socket) {
   static final GatewayEndpoint NONE = new GatewayEndpoint("");
 

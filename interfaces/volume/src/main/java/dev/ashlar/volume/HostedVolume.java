@@ -7,13 +7,11 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A device of a {@link VolumeHost}, with its connections and their registration. Thread-safe. */
-@NullMarked
 final class HostedVolume {
   private static final Logger LOG = LoggerFactory.getLogger(HostedVolume.class);
   private static final long POLL_NS = 1_000_000_000;

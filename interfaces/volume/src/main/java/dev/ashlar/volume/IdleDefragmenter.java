@@ -11,7 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,7 +20,6 @@ import org.slf4j.LoggerFactory;
  * nobody uses them. It attaches as the background cleaner, whose lease a writer breaks.
  * Thread-safe.
  */
-@NullMarked
 final class IdleDefragmenter {
   private static final Logger LOG = LoggerFactory.getLogger(IdleDefragmenter.class);
   private static final int MAX_JOBS = 64;

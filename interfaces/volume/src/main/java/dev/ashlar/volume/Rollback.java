@@ -7,13 +7,11 @@ import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.util.Optional;
 import java.util.stream.LongStream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
  * lock does not protect the other files.
  */
-@NullMarked
 record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer renamer) {
   void run(VolumeName snapshot) throws AshlarException {
     Policy policy = Policy.parse(catalog.get(snapshot).policy());

@@ -11,7 +11,6 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,7 +24,6 @@ import org.slf4j.LoggerFactory;
  * any       --fenced, detached by force, or removed--> revoked, which is final
  * </pre>
  */
-@NullMarked
 final class SharedVolume implements BlockDevice {
   private static final Logger LOG = LoggerFactory.getLogger(SharedVolume.class);
 

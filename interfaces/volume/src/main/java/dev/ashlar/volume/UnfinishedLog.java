@@ -2,10 +2,8 @@ package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
-import org.jspecify.annotations.NullMarked;
 
 /** A temporary name for a log, removed unless the log is published. */
-@NullMarked
 final class UnfinishedLog implements AutoCloseable {
   final String name;
   final long directory;

@@ -3,10 +3,8 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 
 /** One client's use of a volume on a {@link VolumeHost}. Thread-safe. */
-@NullMarked
 public interface VolumeConnection extends AutoCloseable {
   BlockDevice device();
 

@@ -13,13 +13,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The ranges in which two states of a volume may differ, found without reading data. Thread-safe.
  */
-@NullMarked
 public final class VolumeDiff implements AutoCloseable {
   private static final long MEMORY_BYTES = 32L << 20;
 

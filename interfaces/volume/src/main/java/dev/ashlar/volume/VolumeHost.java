@@ -10,14 +10,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The volumes that one gateway serves. Connections to a volume in the same mode share one device,
  * from the first to the last of them, and the devices share the memory equally. Thread-safe.
  */
-@NullMarked
 public final class VolumeHost {
   static final String DETACHED = "it was detached with 'volume detach --force'";
 

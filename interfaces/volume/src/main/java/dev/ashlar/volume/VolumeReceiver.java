@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * snapshot. At the end, a clone of that replaces the volume, and the marker gets the name of the
  * snapshot. Until then the volume is unchanged.
  */
-@NullMarked
 final class VolumeReceiver implements Replica.Receiver {
   /** On the marker: the transfer, and the offset below which all of it is durable. */
   private static final String POSITION = "system.volume.received";

@@ -27,14 +27,12 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A volume as one side of a replication. A snapshot's guid is in {@link Catalog#GUID} if it was
  * received, and otherwise derives from its inode.
  */
-@NullMarked
 record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer<String> notices)
     implements Replica {
   /** Smaller than a record may be, because many reads are under way at once. */

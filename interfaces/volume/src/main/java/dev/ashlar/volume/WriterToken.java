@@ -2,7 +2,6 @@ package dev.ashlar.volume;
 
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Identifies one use of a log by a process. Stored as {@code ID[:DETAIL] PROCESS}; older releases
@@ -13,7 +12,6 @@ import org.jspecify.annotations.NullMarked;
  *     last other writer; otherwise empty
  * @param process a description for operators
  */
-@NullMarked
 record WriterToken(String id, String detail, String process) {
   /** The process that reclaims the garbage of detached volumes. Every other writer preempts it. */
   static final String CLEANER = "background cleaner";

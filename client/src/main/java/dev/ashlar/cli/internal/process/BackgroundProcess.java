@@ -7,10 +7,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Starts a mount or a mapping in a process that outlives the command. */
-@NullMarked
 public final class BackgroundProcess {
 
   private BackgroundProcess() {}

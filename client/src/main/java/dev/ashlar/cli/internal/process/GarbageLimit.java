@@ -5,14 +5,12 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Keeps a gateway's garbage proportional to its {@code --memory}. The serial collector grows the
  * heap to its maximum before a full collection, which is also what frees dropped direct buffers. A
  * smaller maximum would do the same, but would turn a peak into a crash.
  */
-@NullMarked
 public final class GarbageLimit {
   private static final Duration POLL = Duration.ofMillis(100);
 

@@ -1,9 +1,6 @@
 package dev.ashlar.cli.internal.process;
 
-import org.jspecify.annotations.NullMarked;
-
 /** Identifies this program, for the packages that must not depend on its entry point. */
-@NullMarked
 public final class ProgramInfo {
   public static final String VERSION = "0.5.0";
 

@@ -34,11 +34,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the metadata backups of a cluster from its chunk servers alone. Not thread-safe. */
-@NullMarked
 public final class BackupDownload implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Duration OPENING_LIMIT = Duration.ofMinutes(10);

@@ -8,10 +8,8 @@ import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import org.jspecify.annotations.NullMarked;
 
 /** Writes a metadata backup into a file without a name, which the masters then keep. */
-@NullMarked
 public final class BackupUpload extends OutputStream {
   /** Bounds the edits of one commit, and the data that a lost disk makes this writer send again. */
   private static final long COMMIT_BYTES = 1L << 30;

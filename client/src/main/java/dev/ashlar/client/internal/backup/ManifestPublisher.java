@@ -22,10 +22,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 
 /** Tells every disk where the metadata backups are. */
-@NullMarked
 public record ManifestPublisher(ClientServices services) {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

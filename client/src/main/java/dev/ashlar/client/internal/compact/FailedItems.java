@@ -10,13 +10,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The files and chunks whose compaction fails. An item with a defect of its own is left out of
  * later batches, and retried by itself in some of the rounds. Not thread-safe.
  */
-@NullMarked
 final class FailedItems {
   private static final int RETRY_ROUNDS = 8;
   private static final int MAX_ITEMS = 100_000;

@@ -14,7 +14,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  * exactly as the masters will apply them, and leaves all other cases to the masters. The caller
  * serializes all calls but {@link #find} and {@link #root}.
  */
-@NullMarked
 final class DelegatedTree {
   /** Far below the masters' limit, which also counts the directories above the tree. */
   private static final int MAX_DEPTH = 1_024;

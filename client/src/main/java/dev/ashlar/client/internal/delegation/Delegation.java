@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * lock of {@link WriteBack}, except for the queue, {@link #covers}, {@link #cached} and {@link
  * DelegatedTree#root}.
  */
-@NullMarked
 final class Delegation {
   /** Bounds the memory of open files, and the holds that a recall has to take. */
   private static final int MAX_OPEN_FILES = 256;

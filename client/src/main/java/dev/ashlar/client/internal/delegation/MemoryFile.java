@@ -8,11 +8,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The content of a new, small file while it is open. Guarded by the lock of {@link WriteBack}. */
-@NullMarked
 final class MemoryFile {
   /**
    * Each snapshot queues the whole content, so a file that needs more is better written in place.

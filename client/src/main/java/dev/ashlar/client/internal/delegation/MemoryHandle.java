@@ -7,14 +7,12 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A handle of a {@link MemoryFile}. Once the file has left memory, the calls here decline, and the
  * caller uses {@link #shared}. Thread-safe.
  */
-@NullMarked
 public final class MemoryHandle {
   private final WriteBack owner;
   private final Node node;

@@ -5,11 +5,9 @@ import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** A delegated inode, as it will be once all queued operations are committed. */
-@NullMarked
 final class Node {
   volatile Attr attr;
 

@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,7 +30,6 @@ import org.slf4j.LoggerFactory;
  * pack, and repeats a batch for as long as the cluster is unavailable or full. A refused operation
  * ends the queue: it and all later ones are lost. Thread-safe.
  */
-@NullMarked
 final class OperationQueue {
   private static final Logger LOG = LoggerFactory.getLogger(OperationQueue.class);
 

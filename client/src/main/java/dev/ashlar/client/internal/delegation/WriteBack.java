@@ -26,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +41,6 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A method that returns null has made sure that the masters are up to date for the question.
  */
-@NullMarked
 public final class WriteBack {
   private static final Logger LOG = LoggerFactory.getLogger(WriteBack.class);
 

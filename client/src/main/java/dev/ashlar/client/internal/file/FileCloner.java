@@ -16,10 +16,8 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Creates a file that shares its data with versions of others. */
-@NullMarked
 public final class FileCloner {
   /** Commands that are in flight together share the syncs of the log. */
   private static final int PARALLEL_SOURCES = 16;

@@ -7,13 +7,11 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Clears set-user-ID and set-group-ID when a user other than root changes a file, as Linux does.
  * The masters do it too, but they know the user only from credentials with a uid.
  */
-@NullMarked
 public final class SetIdBits {
   private SetIdBits() {}
 

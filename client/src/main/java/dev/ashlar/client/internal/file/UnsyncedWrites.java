@@ -5,13 +5,11 @@ import dev.ashlar.protocol.JournalFormat;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The ranges written since the last journal record or snapshot. Guarded by the file's write lock.
  */
-@NullMarked
 final class UnsyncedWrites {
   /** Larger fsyncs are cheaper to stripe at once. */
   private static final int MAX_BYTES = 256 << 10;

@@ -18,14 +18,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Asks for names and attributes, and remembers the details that come with the answers. Below
  * feature level 4 there are no details. Thread-safe.
  */
-@NullMarked
 public final class NodeQueries {
   private static final int MAX_DETAILS = 65_536;
 

@@ -2,11 +2,9 @@ package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.protocol.AshlarException;
 import java.util.concurrent.atomic.AtomicReference;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** One user of a {@link SharedFile}, and the errors that it has to report. Thread-safe. */
-@NullMarked
 public final class SharedHandle {
   private final SharedFile file;
   private final boolean writable;

@@ -3,13 +3,11 @@ package dev.ashlar.client.internal.posix;
 import dev.ashlar.protocol.AshlarException;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Files that lost writes without any caller being told. The next fsync reports the loss, even if
  * the file was opened again meanwhile. Thread-safe.
  */
-@NullMarked
 public final class UnreportedLosses {
   private static final int MAX_FILES = 65_536;
 

@@ -1,10 +1,8 @@
 package dev.ashlar.mount.fuse;
 
 import dev.ashlar.mount.linux.ProcFs;
-import org.jspecify.annotations.NullMarked;
 
 /** The thread whose system call caused a request. */
-@NullMarked
 public record FuseCaller(int uid, int gid, int pid) {
   static final ScopedValue<FuseCaller> CURRENT = ScopedValue.newInstance();
 

@@ -6,10 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Facts about a thread that FUSE requests do not carry. A thread that cannot be seen has none. */
-@NullMarked
 public final class ProcFs {
   private static final long SIGKILL_MASK = 1 << 8;
   private static final long RWF_NOAPPEND = 0x20;

@@ -23,12 +23,10 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Checks Signature Version 4 in headers, queries and forms. Any region is accepted. Thread-safe.
  */
-@NullMarked
 public record Authenticator(KeyCache keys, InstantSource clock) {
   static final String PAYLOAD_HEADER = "x-amz-content-sha256";
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";

@@ -13,11 +13,9 @@ import java.util.HexFormat;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Removes the framing of aws-chunked, and verifies its signatures. */
-@NullMarked
 final class ChunkedBody implements Body {
   private static final Pattern HEAD =
       Pattern.compile("(\\p{XDigit}{1,15})(?:;chunk-signature=(\\p{XDigit}{64}))?");

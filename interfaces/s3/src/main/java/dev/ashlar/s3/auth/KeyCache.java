@@ -8,10 +8,8 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Verifies signatures, and asks the masters about each key every few seconds. Thread-safe. */
-@NullMarked
 public final class KeyCache {
   /** How long a removed key may still work. */
   private static final long MAX_AGE_NS = 2_000_000_000L;

@@ -19,11 +19,9 @@ import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The data of a request. Its end is reported only after all its digests have been verified. */
-@NullMarked
 public final class Payload implements Body {
   private static final String DECODED_LENGTH = "x-amz-decoded-content-length";
   private static final Pattern SHA256 = Pattern.compile("\\p{XDigit}{64}");

@@ -18,14 +18,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * What remains to be checked of a form whose fields match its policy.
  *
  * @param key the one that signed the policy
  */
-@NullMarked
 public record PostPolicy(AccessKey key, long minBytes, long maxBytes) {
   private static final JsonFactory JSON = new JsonFactory();
 

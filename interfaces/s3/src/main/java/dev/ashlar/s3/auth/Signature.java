@@ -9,14 +9,12 @@ import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.util.HexFormat;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A signature that has been verified. Those of the payload's chunks continue from it.
  *
  * @param time as the request gives it
  */
-@NullMarked
 public record Signature(ObjectReply.Verified signer, String time, String scope, String value) {
   static final String ALGORITHM = "AWS4-HMAC-SHA256";
 

@@ -27,13 +27,11 @@ import java.util.Locale;
 import javax.net.ssl.SSLException;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** {@code ashlar s3}: runs an S3 gateway in the foreground, or manages its keys. */
-@NullMarked
 public final class S3Command extends CompoundCommand {
   private static final Logger LOG = LoggerFactory.getLogger(S3Command.class);
   private static final String DEFAULT_ADDRESS = "127.0.0.1:7480";

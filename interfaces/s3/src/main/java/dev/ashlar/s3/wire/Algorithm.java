@@ -8,10 +8,8 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 
 /** The algorithms of S3's checksums, under their names in the protocol. */
-@NullMarked
 public enum Algorithm {
   CRC32(4, 0xEDB88320L),
   CRC32C(4, 0x82F63B78L),

@@ -5,7 +5,6 @@ import java.util.Base64;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param value in Base64. One over the checksums of parts ends with a dash and their number
  */
-@NullMarked
 public record Checksum(Algorithm algorithm, String value) {
   public static final String TYPE_HEADER = "x-amz-checksum-type";
   public static final String COMPOSITE = "COMPOSITE";

@@ -2,10 +2,8 @@ package dev.ashlar.s3.wire;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import org.jspecify.annotations.NullMarked;
 
 /** CRC-64/NVME, eight bytes at a time. */
-@NullMarked
 final class Crc64Nvme implements java.util.zip.Checksum {
   /** In reflected form. */
   static final long POLYNOMIAL = 0x9A6C9329AC4BC9B5L;

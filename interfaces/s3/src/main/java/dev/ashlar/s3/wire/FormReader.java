@@ -14,13 +14,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads multipart/form-data as a stream. As a {@link Body}, it is the content of the present part.
  */
-@NullMarked
 public final class FormReader implements Body {
   private static final Pattern BOUNDARY =
       Pattern.compile("(?i)multipart/form-data\\s*;.*\\bboundary=\"?([^\";]{1,70})\"?.*");

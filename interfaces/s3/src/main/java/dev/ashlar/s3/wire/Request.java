@@ -6,7 +6,6 @@ import io.netty.handler.codec.http.HttpRequest;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * @param bucket empty for the service
  * @param key empty for a bucket
  */
-@NullMarked
 public record Request(
     String method,
     String path,

@@ -1,9 +1,6 @@
 package dev.ashlar.s3.wire;
 
-import org.jspecify.annotations.NullMarked;
-
 /** The error codes that the gateway sends. */
-@NullMarked
 public enum S3Error {
   ACCESS_DENIED("AccessDenied", 403),
   ACCESS_FORBIDDEN("AccessForbidden", 403),

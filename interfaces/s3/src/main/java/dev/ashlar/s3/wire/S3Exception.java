@@ -3,11 +3,9 @@ package dev.ashlar.s3.wire;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** A failure that the client is told about. */
-@NullMarked
 public final class S3Exception extends IOException {
   private static final long serialVersionUID = 1;
 

@@ -11,10 +11,8 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 
 /** Percent encoding, and the pairs of a query. */
-@NullMarked
 public final class Uris {
   private static final HexFormat HEX = HexFormat.of().withUpperCase();
 

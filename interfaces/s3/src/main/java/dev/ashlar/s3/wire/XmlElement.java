@@ -12,11 +12,9 @@ import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** An element of a request's document. A document cannot have a DTD, and so has no entities. */
-@NullMarked
 public record XmlElement(String name, String text, List<XmlElement> children) {
   private static final int MAX_DEPTH = 8;
 

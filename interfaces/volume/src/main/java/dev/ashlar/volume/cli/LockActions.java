@@ -7,10 +7,8 @@ import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** The actions that lock, hold and release the snapshots of volumes. */
-@NullMarked
 final class LockActions {
   static final List<VolumeAction> ALL =
       List.of(

@@ -15,10 +15,8 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 
 /** The actions that schedule, compare, send and receive the snapshots of volumes. */
-@NullMarked
 final class SnapshotActions {
   static final List<VolumeAction> ALL =
       List.of(

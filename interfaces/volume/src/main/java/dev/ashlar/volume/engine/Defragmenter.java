@@ -9,13 +9,11 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Rewrites one unit of {@link FragmentedRanges} at a time to the end of the log, in address order.
  * The {@link Cleaner} reclaims the old copies. For one thread at a time.
  */
-@NullMarked
 final class Defragmenter {
   /**
    * At most one block in this many may be shared with a snapshot. So copies of shared data take at

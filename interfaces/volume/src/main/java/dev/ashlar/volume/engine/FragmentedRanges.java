@@ -4,7 +4,6 @@ import dev.ashlar.volume.log.RangeSet;
 import java.util.LinkedHashMap;
 import java.util.OptionalLong;
 import java.util.SequencedMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  * over the log. It outlives an attachment, so that whoever writes the log next can defragment them.
  * Thread-safe.
  */
-@NullMarked
 public final class FragmentedRanges {
   /** The unit of defragmentation. */
   static final int UNIT_BYTES = 1 << 20;

@@ -5,7 +5,6 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * @param before null stands for an empty volume
  * @param commonBytes below this offset, the two logs agree wherever both have data
  */
-@NullMarked
 public record MapComparison(@Nullable Volume before, Volume after, long commonBytes) {
   /** Bytes that are all unchanged, or all changed and either all with or all without data. */
   public record Run(long length, boolean changed, boolean hasData) {}

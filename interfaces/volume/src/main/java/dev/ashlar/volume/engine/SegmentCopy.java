@@ -15,14 +15,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Copies the live blocks of one segment to the end of the log, in bounded steps. It first reads the
  * footers, which are linked backwards. Then it copies forwards, each window in address order, so
  * that sequential data stays sequential. A failed step can be repeated. Not thread-safe.
  */
-@NullMarked
 final class SegmentCopy {
   private static final int FOOTERS_PER_STEP = 512;
   private static final int MAX_WINDOW_BYTES = 4 << 20;

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A device without a volatile cache: a change returns only once it is durable. Concurrent changes
@@ -16,7 +15,6 @@ import org.jspecify.annotations.NullMarked;
  * <p>A read that overlaps a change in progress waits until the data it saw is durable. The range of
  * a failed change holds old or new data, block by block, until it is written again.
  */
-@NullMarked
 public final class WriteThrough implements BlockDevice {
   private final BlockDevice device;
 

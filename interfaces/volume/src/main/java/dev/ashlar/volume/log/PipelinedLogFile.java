@@ -2,10 +2,8 @@ package dev.ashlar.volume.log;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** A log file that can upload the data of the next commit while one is in progress. */
-@NullMarked
 public interface PipelinedLogFile extends LogFile {
   /** The end of the data that the file has received, durable or not. */
   long receivedBytes();

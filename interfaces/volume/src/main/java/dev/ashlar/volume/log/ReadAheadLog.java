@@ -4,14 +4,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Serves runs of small reads that lie close together, forwards or backwards, from one large read.
  * Recovery reads thousands of footers and map pages that way. One thread may use it until {@link
  * #stop}, and any number afterwards.
  */
-@NullMarked
 public final class ReadAheadLog implements LogSource {
   private static final int WINDOW_BYTES = 512 << 10;
   private static final int NEAR_BYTES = WINDOW_BYTES / 4;

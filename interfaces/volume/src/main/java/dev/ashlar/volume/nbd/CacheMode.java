@@ -1,9 +1,6 @@
 package dev.ashlar.volume.nbd;
 
-import org.jspecify.annotations.NullMarked;
-
 /** When a gateway answers a request that changes a volume. */
-@NullMarked
 public enum CacheMode {
   /** Once the change is durable. */
   WRITETHROUGH,

@@ -7,10 +7,8 @@ import dev.ashlar.volume.engine.MapComparison;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** The metadata contexts that one connection has selected. It owns the bitmaps that it opens. */
-@NullMarked
 final class MetaContexts implements AutoCloseable {
   /** Followed by the name of a snapshot; the form that QEMU's tools know. */
   private static final String BITMAP = "qemu:dirty-bitmap:";

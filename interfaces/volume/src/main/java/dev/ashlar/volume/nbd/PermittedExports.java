@@ -7,13 +7,11 @@ import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.VolumeDiff;
 import java.util.List;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The exports that one NBD client's certificate permits. The cluster sees only the gateway's
  * identity, so the gateway enforces the client's limits.
  */
-@NullMarked
 record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refusals)
     implements Exports {
   @Override

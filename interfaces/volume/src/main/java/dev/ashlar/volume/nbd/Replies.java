@@ -1,10 +1,8 @@
 package dev.ashlar.volume.nbd;
 
 import java.nio.ByteBuffer;
-import org.jspecify.annotations.NullMarked;
 
 /** Encodes the replies of the transmission phase in the form that a client has negotiated. */
-@NullMarked
 record Replies(boolean structured) {
   ByteBuffer success(Request request) {
     return simple(request, 0);

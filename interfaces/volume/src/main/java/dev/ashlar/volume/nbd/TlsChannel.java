@@ -10,13 +10,11 @@ import javax.net.ssl.SSLEngineResult;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLEngineResult.Status;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * TLS over a blocking channel, for one reader and one writer at a time. SSLSocket cannot be used:
  * it does not support Unix sockets, and closing it can block. Closing the channel ends all waits.
  */
-@NullMarked
 final class TlsChannel {
   private static final int BUFFERED_RECORDS = 4;
 

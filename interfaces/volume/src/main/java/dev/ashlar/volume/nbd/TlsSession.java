@@ -12,11 +12,9 @@ import java.io.IOException;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The authentication of one connection to a gateway that requires TLS. */
-@NullMarked
 final class TlsSession implements AutoCloseable {
   private final Wire wire;
   private final Credentials credentials;

@@ -27,10 +27,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** {@code volume map}: serves a volume as a local block device, by default in the background. */
-@NullMarked
 public final class MapAction {
   public static final VolumeAction ACTION =
       new VolumeAction(

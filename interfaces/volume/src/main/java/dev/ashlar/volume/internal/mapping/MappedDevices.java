@@ -16,11 +16,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code volume unmap} and {@code volume mapped}. Neither needs the cluster. */
-@NullMarked
 public final class MappedDevices {
   public static final VolumeAction UNMAP =
       VolumeAction.of(

@@ -32,7 +32,6 @@ import java.util.UUID;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The record of a mapped volume: a directory that outlives the mapping's processes. The name of the
@@ -40,7 +39,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
  */
-@NullMarked
 record Mapping(Path directory, String cluster, String volume, boolean readOnly, String identity) {
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";

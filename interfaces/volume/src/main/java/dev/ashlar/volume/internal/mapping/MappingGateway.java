@@ -13,12 +13,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The private {@code ashlar nbd} process of a mapping. */
-@NullMarked
 final class MappingGateway {
   private static final Logger LOG = LoggerFactory.getLogger(MappingGateway.class);
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 32, 1024);

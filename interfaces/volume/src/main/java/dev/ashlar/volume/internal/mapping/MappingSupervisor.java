@@ -14,7 +14,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,7 +22,6 @@ import org.slf4j.LoggerFactory;
  * gateway answers a write only once it is durable, and the device repeats unanswered requests, so a
  * restart loses nothing.
  */
-@NullMarked
 final class MappingSupervisor {
   private static final Logger LOG = LoggerFactory.getLogger(MappingSupervisor.class);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
