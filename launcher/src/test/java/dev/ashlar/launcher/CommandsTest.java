@@ -55,7 +55,7 @@ class CommandsTest {
   @CsvSource({
     "help volume create, volume create NAME SIZE",
     "--cluster x:1 volume snapshot create a@b --help, volume snapshot NAME@SNAP",
-    "volume snapshot restore --help, volume rollback NAME@SNAP",
+    "volume restore --help, volume snapshot restore NAME@SNAP",
     "volume snapshot remove --help, volume snapshot rm NAME@SNAP",
     "volume remove --wrong --help, volume rm NAME[@SNAP]",
     "snapshot rollback --help, snapshot restore DIR@NAME [PATH]",

@@ -7,13 +7,18 @@ import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.util.Optional;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
  * lock does not protect the other files.
  */
 record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer renamer) {
-  void run(VolumeName snapshot) throws AshlarException {
+  /**
+   * @param safety the name for a snapshot of the present state, or null for none
+   * @return whether that snapshot was taken; a deleted volume has no state to keep
+   */
+  boolean run(VolumeName snapshot, @Nullable VolumeName safety) throws AshlarException {
     Policy policy = Policy.parse(catalog.get(snapshot).policy());
     VolumeName name = snapshot.withoutSnapshot();
     NodeType present = catalog.entry(name).map(NodeType::of).orElse(null);
@@ -34,6 +39,9 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
         if (origin.isPresent()) {
           catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());
         }
+        if (safety != null) {
+          volumes.snapshot(safety);
+        }
         old.checkLease();
       } else if (present == NodeType.DIRECTORY) {
         catalog.fs.rename(
@@ -45,6 +53,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
             false);
       }
       file.publish(name, present != null);
+      return old != null && safety != null;
     }
   }
 

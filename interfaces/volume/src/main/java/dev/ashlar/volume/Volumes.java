@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
@@ -14,6 +15,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
@@ -414,7 +416,20 @@ public final class Volumes {
    */
   public void rollback(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
-    new Rollback(this, catalog, attacher, renamer).run(snapshot);
+    var _ = new Rollback(this, catalog, attacher, renamer).run(snapshot, null);
+  }
+
+  /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
+  public Optional<VolumeName> restore(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    List<String> taken = names().stream().map(VolumeName::snapshot).toList();
+    VolumeName safety =
+        new VolumeName(
+            snapshot.volume(),
+            SnapshotNames.unused(Restorer.SAFETY_PREFIX, catalog.world.wallMs(), taken));
+    return new Rollback(this, catalog, attacher, renamer).run(snapshot, safety)
+        ? Optional.of(safety)
+        : Optional.empty();
   }
 
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */

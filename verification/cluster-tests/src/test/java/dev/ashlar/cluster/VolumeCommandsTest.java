@@ -125,6 +125,9 @@ class VolumeCommandsTest {
     rig.gateway("a", "--read-only");
     rig.sh(
         "nbdinfo --is read-only $(uri a vm); qemu-io -r -f raw -c 'read -P 8 0 100' $(uri a vm)");
+    String kept = rig.volume("snapshot restore vm@old").split(" ", -1)[2];
+    rig.sh("qemu-io -r -f raw -c 'read -P 8 0 100' $(uri a " + kept + ")");
+    rig.volume("rm " + kept);
     rig.volume("rollback vm@old");
     rig.sh(
         "nbdcopy $(uri a vm) - | cmp image; qemu-io -r -f raw -c 'read -P 5 1000 9000' $(uri a vm@new)");

@@ -59,8 +59,18 @@ public final class VolumeCommand extends ActionCommand {
               "create a volume from a snapshot without copying data",
               call -> call.volumes().cloneSnapshot(call.snapshot(0), call.volume(1))),
           VolumeAction.of(
+              "snapshot restore NAME@SNAP",
+              "return a detached volume to a snapshot, after taking one of its present state",
+              call ->
+                  call.volumes()
+                      .restore(call.snapshot(0))
+                      .ifPresent(kept ->
+                          call.terminal()
+                              .out()
+                              .println("The snapshot " + kept + " has the state before."))),
+          VolumeAction.of(
               "rollback NAME@SNAP",
-              "return a detached volume to a snapshot",
+              "return a detached volume to a snapshot, and discard its present state",
               call -> call.volumes().rollback(call.snapshot(0))),
           VolumeAction.of(
               "rename NAME NEW",
@@ -80,8 +90,8 @@ public final class VolumeCommand extends ActionCommand {
       Map.of(
           "snapshot",
           List.of("snapshot create"),
-          "rollback",
-          List.of("restore", "snapshot restore", "snapshot rollback"),
+          "snapshot restore",
+          List.of("restore"),
           "diff",
           List.of("snapshot diff"),
           "lock",
@@ -120,6 +130,7 @@ public final class VolumeCommand extends ActionCommand {
         "bin/ashlar volume snapshot rm vm1@monday",
         "bin/ashlar volume clone vm1@monday vm2",
         "bin/ashlar volume snapshot restore vm1@monday",
+        "bin/ashlar volume rollback vm1@monday",
         "bin/ashlar volume rename vm1 web",
         "bin/ashlar volume detach vm1 --force",
         "bin/ashlar volume import debian.qcow2 vm1",
