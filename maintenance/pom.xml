@@ -3,6 +3,7 @@
   <parent><groupId>dev.ashlar</groupId><artifactId>ashlar-parent</artifactId><version>0.5.0</version></parent>
   <artifactId>maintenance</artifactId>
   <dependencies>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>client</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>volume</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>

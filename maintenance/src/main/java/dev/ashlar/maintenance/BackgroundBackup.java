@@ -93,7 +93,7 @@ public final class BackgroundBackup implements Job {
     return info;
   }
 
-  /** Or the retries of a failing backup would use up the pins. */
+  /** Releases the pin of a failed backup, so that retries do not exhaust the pins. */
   private static void unpinUnlessKept(ClusterAdmin admin, long id) {
     try {
       RecoveryReply.Protection all = admin.protection();

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
@@ -88,6 +89,8 @@ final class BackgroundReencoding implements Job {
       } while (files > 0);
     } catch (AshlarException | RuntimeException e) {
       LOG.debug("Narrow data cannot be re-encoded yet: {}", e.getMessage());
+    } catch (VirtualMachineError | LinkageError e) {
+      failures.put("", new ExecutionException(e));
     }
     compactor
         .failures()
@@ -103,9 +106,9 @@ final class BackgroundReencoding implements Job {
     return e instanceof AshlarException known && NarrowPolicy.offeredBy(known).isPresent();
   }
 
+  /** A rotation of the shares ends no round, or a long search might never reach its end. */
   private boolean isCurrent(Assignment assigned) {
-    Assignment now = assignments.get();
-    return now.share() == assigned.share() && now.shares() == assigned.shares();
+    return assignments.get().shares() == assigned.shares();
   }
 
   @Override

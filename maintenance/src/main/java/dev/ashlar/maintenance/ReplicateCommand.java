@@ -272,7 +272,10 @@ public final class ReplicateCommand extends DescribedCommand {
       AtomicBoolean undone) {
     void repeat(Duration every) throws IOException, InterruptedException {
       JobRunner runner =
-          new JobRunner("replication", source + " to " + in.text("to", ""), RealWorld.INSTANCE);
+          new JobRunner(
+              "replication",
+              source + " to " + in.text("to", "") + " as " + target,
+              RealWorld.INSTANCE);
       // Without its failures: an outage of the other site is no warning about this cluster.
       try (var _ =
           new JobReporter(() ->

@@ -30,6 +30,10 @@ public final class Worker implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final Duration CHECK_IN_INTERVAL = Duration.ofSeconds(1);
   private static final Duration RETRY = Duration.ofSeconds(1);
+
+  /** A leader of release 0.4.0 runs the jobs itself, and logs each check-in as an error. */
+  private static final Duration OLD_LEADER_RETRY = Duration.ofSeconds(30);
+
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
   private static final long CHECK_IN_MEMORY_BYTES = 16 << 20;
@@ -82,7 +86,7 @@ public final class Worker implements AutoCloseable {
     add(name, () -> assignment().shares() > 0, memoryBytes, factory);
   }
 
-  /** It assigns nothing once it is out of date, such as after a pause of this process. */
+  /** Returns no assignment once the last one has expired, as after a pause of this process. */
   synchronized Assignment assignment() {
     return closed || System.nanoTime() - assignedNs > CheckIn.TIMEOUT.toNanos()
         ? UNASSIGNED
@@ -114,9 +118,11 @@ public final class Worker implements AutoCloseable {
         assign(files.admin().monitor(request, Assignment.class), askedNs);
         Thread.sleep(CHECK_IN_INTERVAL);
       }
-    } catch (AshlarException | RuntimeException e) {
-      // A leader of release 0.4.0 refuses the request, and runs the jobs itself.
+    } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
       LOG.debug("Cannot check in with the leader, will retry: {}", e.toString());
+      if (e instanceof AshlarException known && known.code() == ErrorCode.UNSUPPORTED_VERSION) {
+        Thread.sleep(OLD_LEADER_RETRY);
+      }
     }
   }
 
@@ -135,7 +141,7 @@ public final class Worker implements AutoCloseable {
               Thread.sleep(completed || job.pause().compareTo(RETRY) > 0 ? job.pause() : RETRY);
             }
             runner.reset();
-          } catch (AshlarException | RuntimeException e) {
+          } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
             var _ =
                 closed
                     || runner.run(() -> {

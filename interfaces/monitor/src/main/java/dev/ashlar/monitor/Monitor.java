@@ -144,7 +144,7 @@ public final class Monitor implements GatewayMonitor {
 
   @Override
   public void close() {
+    readers.forEach(ClusterReader::close); // first, which ends the requests that wait for a leader
     listener.close();
-    readers.forEach(ClusterReader::close);
   }
 }

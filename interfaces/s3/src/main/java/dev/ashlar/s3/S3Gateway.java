@@ -62,7 +62,10 @@ public final class S3Gateway implements AutoCloseable {
             settings.limits,
             new RequestHandler(storage, authenticator, settings.domain, observer));
     JobRunner runner =
-        new JobRunner("upload-expiry", "S3 gateway of " + settings.root, RealWorld.INSTANCE);
+        new JobRunner(
+            "upload-expiry",
+            "S3 gateway of " + settings.root + " (pid " + ProcessHandle.current().pid() + ")",
+            RealWorld.INSTANCE);
     Job expiry = new UploadExpiry(storage, settings.uploadExpiry);
     sweeper =
         Executors.newSingleThreadScheduledExecutor(

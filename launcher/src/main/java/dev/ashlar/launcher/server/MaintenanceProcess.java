@@ -34,7 +34,12 @@ public final class MaintenanceProcess implements AutoCloseable {
   public static final String COMMAND = "maintain";
 
   private static final Logger LOG = LoggerFactory.getLogger(MaintenanceProcess.class);
-  private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 16, 768);
+
+  /** The heap grows with that of the master. */
+  private static final JavaCommand.Memory MEMORY =
+      new JavaCommand.Memory(
+          Math.clamp(Runtime.getRuntime().maxMemory() >> 20, 1024, 16 << 10), 16, 768);
+
   private static final Duration POLL = Duration.ofSeconds(1);
   private static final Duration MAX_RESTART_DELAY = Duration.ofSeconds(30);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);

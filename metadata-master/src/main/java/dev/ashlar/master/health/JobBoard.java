@@ -25,6 +25,10 @@ import org.jspecify.annotations.NullMarked;
 public final class JobBoard {
   private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
+
+  /** The shares move on, because a process may reach the leader but not the chunk servers. */
+  private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
+
   private static final int MAX_SENDERS = 64;
   private static final int MAX_JOBS_PER_SENDER = 16;
   private static final int MAX_COUNTS = 8;
@@ -95,7 +99,9 @@ public final class JobBoard {
     if (name.equals(primary)) {
       primaryJobs = jobs.stream().map(job -> new ReportJob(job.status(), List.of())).toList();
     }
-    return new Share(name.equals(primary), live.indexOf(name), live.size());
+    long turn = (checkedInNs - startNs) / SHARE_ROTATION.toNanos();
+    return new Share(
+        name.equals(primary), Math.floorMod(live.indexOf(name) + turn, live.size()), live.size());
   }
 
   /** The jobs of other processes first, then the duties. */

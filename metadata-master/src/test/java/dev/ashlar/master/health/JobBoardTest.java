@@ -57,6 +57,14 @@ class JobBoardTest {
   }
 
   @Test
+  void sharesRotateAmongTheWorkers() {
+    seconds += 300;
+    checkIn("m2");
+    assertEquals(new Share(false, 1, 2), checkIn("m1"));
+    assertEquals(new Share(true, 0, 2), checkIn("m2"));
+  }
+
+  @Test
   void failuresOfASilentWorkerGiveWayToItsAbsence() {
     board.expectWorkers();
     checkIn("m2", failing("backup"));
@@ -93,7 +101,7 @@ class JobBoardTest {
                 progress,
                 5_000,
                 1_000,
-                "The healing job fails: java.lang.IllegalStateException: planted")),
+                "The healing job fails: unexpected error: java.lang.IllegalStateException: planted")),
         board.statuses());
     assertEquals(List.of(), codes());
   }

@@ -64,7 +64,13 @@ class LayeringTest {
 
   @ArchTest
   static final ArchRule MAINTENANCE_USES_ONLY_THE_PUBLIC_CLIENT =
-      never(MAINTENANCE, MASTER, CHUNK_SERVER, LAUNCHER, "dev.ashlar.client.internal..");
+      never(
+          MAINTENANCE,
+          MASTER_CORE,
+          "dev.ashlar.master.[leader|raft|server]..",
+          CHUNK_SERVER,
+          LAUNCHER,
+          "dev.ashlar.client.internal..");
 
   @ArchTest
   static final ArchRule PROTOCOL_USES_NO_OTHER_MODULE =

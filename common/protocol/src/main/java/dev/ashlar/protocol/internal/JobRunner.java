@@ -136,6 +136,7 @@ public final class JobRunner {
     }
     lastErrorMs = world.wallMs();
     long nowNs = world.nanoTime();
+    List<String> lasted = lastingFailures;
     List<String> lasting = new ArrayList<>();
     new TreeMap<String, Throwable>(failures)
         .forEach((item, e) -> {
@@ -150,9 +151,9 @@ public final class JobRunner {
                   + " job fails"
                   + (item.isEmpty() ? "" : " for " + printable(item))
                   + ": "
-                  + printable(expected ? String.valueOf(e.getMessage()) : e.toString());
+                  + printable(expected ? String.valueOf(e.getMessage()) : "unexpected error: " + e);
           Long sinceNs = failingSinceNs.putIfAbsent(item, nowNs);
-          if (sinceNs == null) {
+          if (sinceNs == null || (!expected && !lasted.contains(lastError))) {
             LOG.atLevel(temporary ? Level.INFO : expected ? Level.WARN : Level.ERROR)
                 .setCause(expected ? null : e)
                 .log(lastError);

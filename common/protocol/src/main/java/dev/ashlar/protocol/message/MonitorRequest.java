@@ -27,8 +27,8 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   record GetConsole(boolean login) implements MonitorRequest {}
 
   /**
-   * Replaces the state of a job that runs in a gateway. The leader keeps it for half an hour.
-   * Answered by {@link MasterReply.Done}.
+   * Replaces the state of a job that runs in a gateway. The leader keeps it for a minute. Answered
+   * by {@link MasterReply.Done}.
    *
    * @param failures the messages for health
    */

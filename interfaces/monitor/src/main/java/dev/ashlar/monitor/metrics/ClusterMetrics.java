@@ -50,9 +50,10 @@ public final class ClusterMetrics {
     metrics.protection();
     try {
       AshlarFileSystem fs = reader.fs();
-      fs.admin().jobs().forEach(metrics::job);
+
       // In a secure cluster, clients that are confined to one tree can read the metrics too.
       QuotaMetrics.collect(out, fs.quotas().list(), fs.credentials() == null);
+      fs.admin().jobs().forEach(metrics::job);
     } catch (AshlarException e) {
       LOG.info("A scrape lacks the jobs or the quotas: {}", e.getMessage());
     }
