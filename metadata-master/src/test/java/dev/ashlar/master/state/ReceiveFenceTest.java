@@ -3,11 +3,17 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -58,6 +64,23 @@ final class ReceiveFenceTest {
       created(snapshot(directory, "auto-1", 0));
     }
     assertEquals(0, w.rows(Table.RECEIVES.key()));
+  }
+
+  @Test
+  void searchForAMarkerEndsAtTheDepthLimit() {
+    long deep = w.mkdir(Attr.ROOT, "deep");
+    // No command of this level builds such a tree, but an upgraded cluster may have one.
+    try (WriteTxn txn = w.store.write()) {
+      Changes c = w.state.begin(txn, w.nowNs);
+      for (int i = 0; i <= Inodes.MAX_DEPTH; i++) {
+        Attr attr = Attrs.fresh(c.nextInode(), FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", w.nowNs);
+        c.put(Table.INODES.key(attr.inode()), new InodeRow(attr, deep, "d", ""));
+        deep = attr.inode();
+      }
+      c.flush();
+      txn.commit();
+    }
+    StateFixture.refused(ErrorCode.TOO_LARGE, snapshot(deep, "manual", 0));
   }
 
   @Test

@@ -55,8 +55,10 @@ final class ReceiveFence {
         || (replaced != null && replaced.name().equals(ReceiveMarker.NAME))) {
       return;
     }
+    int levels = 0;
     for (long at = m.directory(); at != 0; at = UsageLedger.parent(c, at)) {
-      c.reads().count(2);
+      Inodes.requireDepth(c, levels++);
+      c.reads().count(1); // the name of the marker
       if (SnapshotRow.byName(c, at, ReceiveMarker.NAME) != null) {
         throw unfinished(c, at);
       }
