@@ -82,7 +82,14 @@ public final class BackupCommands {
               + " backups are pinning their data already: back up less often, or with a shorter --pin");
     }
     Pin pin =
-        new Pin(c.nextEpoch(), m.backup(), c.nowNs(), expiry(m.forNs()), Long.MAX_VALUE, 0, 0);
+        new Pin(
+            c.counters().nextEpoch(),
+            m.backup(),
+            c.nowNs(),
+            expiry(m.forNs()),
+            Long.MAX_VALUE,
+            0,
+            0);
     c.put(pin.key(), pin);
   }
 
@@ -113,7 +120,7 @@ public final class BackupCommands {
     }
     c.put(Table.PINNED_MAPS.key(m.inode(), 0), new byte[0]);
     c.put(
-        Table.DISK_BACKUPS.key(~c.nextEpoch()),
+        Table.DISK_BACKUPS.key(~c.counters().nextEpoch()),
         new DiskBackup(m.backup(), m.info(), m.inode(), file.attr().version(), file.attr().size()));
     new FileContents(c, new LeaseTable(c)).deleteInode(file);
     dropStored(GENERATIONS);

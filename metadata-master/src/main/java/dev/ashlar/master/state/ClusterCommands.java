@@ -1,7 +1,6 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.ClusterRows;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -44,10 +43,10 @@ final class ClusterCommands {
       throw new Refusal(ErrorCode.INVALID, "A cluster id must not be 0");
     }
     String policy = Inodes.policy(m.policy()).toString();
-    c.cluster(ClusterRows.named(row, m.cluster(), policy));
+    c.counters().name(m.cluster(), policy);
     Attr root = Attrs.fresh(Attr.ROOT, FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", c.nowNs());
     c.putInode(new InodeRow(root, 0, "", ""));
-    c.countNames(0, 1);
+    c.counters().countNames(0, 1);
     addTokenKey(new LogCommand.AddTokenKey(m.keyId(), m.secret()));
   }
 
@@ -93,6 +92,6 @@ final class ClusterCommands {
 
   void setPolicy(LogCommand.SetPolicy m) {
     String policy = Inodes.policy(m.policy()).toString();
-    c.cluster(ClusterRows.named(c.cluster(), c.cluster().cluster(), policy));
+    c.counters().name(c.cluster().cluster(), policy);
   }
 }

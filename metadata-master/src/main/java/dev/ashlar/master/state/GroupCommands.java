@@ -37,7 +37,7 @@ final class GroupCommands {
     int width = policy.width();
     GroupRow group =
         new GroupRow(
-            c.nextGroup(),
+            c.counters().nextGroup(),
             policy.toString(),
             1,
             m.disks(),
@@ -47,7 +47,7 @@ final class GroupCommands {
             new long[width],
             new long[width]);
     c.putGroup(group);
-    c.countsOf(group);
+    c.chunkChanges().countsOf(group);
   }
 
   void start(LogCommand.StartReplacement m) {
@@ -80,7 +80,7 @@ final class GroupCommands {
   void cancel(LogCommand.CancelReplacement m) {
     GroupRow g = replacing(m.group(), m.epoch(), m.index());
     if (counts(g).missing()[m.index()] == 0) {
-      c.countsOf(g).settled(m.index());
+      c.chunkChanges().countsOf(g).settled(m.index());
       c.putGroup(
           ended(
               g,
@@ -105,7 +105,7 @@ final class GroupCommands {
 
   void drop(LogCommand.DropReplacement m) {
     GroupRow g = replacing(m.group(), m.epoch(), m.index());
-    c.countsOf(g).dropped(m.index());
+    c.chunkChanges().countsOf(g).dropped(m.index());
     c.putGroup(
         ended(
             g, m.index(), g.members(), g.movedAt(), with(g.droppedAt(), m.index(), g.epoch() + 1)));
@@ -123,7 +123,7 @@ final class GroupCommands {
               + m.group()
               + " does not have every block yet");
     }
-    c.countsOf(g).settled(m.index());
+    c.chunkChanges().countsOf(g).settled(m.index());
     long[] members = with(g.members(), m.index(), g.replacements()[m.index()]);
     c.putGroup(
         ended(g, m.index(), members, with(g.movedAt(), m.index(), g.epoch() + 1), g.droppedAt()));

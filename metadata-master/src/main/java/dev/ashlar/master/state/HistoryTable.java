@@ -3,7 +3,6 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
@@ -91,7 +90,7 @@ public final class HistoryTable {
               Table.CHECKPOINTS.key(m.leader()),
               new CheckpointRow(history.checkpoints(m.leader()) + 1));
       case HistoryCommand.Accept m -> {
-        c.cluster(skipIds(c.cluster(), m.highestChunk()));
+        skipIds(c, m.highestChunk());
         c.put(
             Table.RECOVERY.key(),
             new RecoveryRow(false, row.backupTimeMs, c.cluster().nextChunk(), true));
@@ -102,7 +101,7 @@ public final class HistoryTable {
   }
 
   /** All counters skip alike, so the chunk ids on the disks reveal earlier skips of the others. */
-  private static ClusterRow skipIds(ClusterRow r, long highestChunk) {
+  private static void skipIds(Changes c, long highestChunk) {
     if (highestChunk < 0 || highestChunk > Long.MAX_VALUE / 4) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -110,20 +109,7 @@ public final class HistoryTable {
               + Long.toHexString(highestChunk)
               + ": take it out of service and restart the masters");
     }
-    long skip = Math.max(0, highestChunk - r.nextChunk()) + ID_GAP;
-    return new ClusterRow(
-        r.cluster(),
-        r.policy(),
-        r.timeNs(),
-        r.nextInode() + skip,
-        r.nextChunk() + skip,
-        r.nextEpoch() + skip,
-        r.nextGroup(),
-        r.files(),
-        r.directories(),
-        r.dataBytes(),
-        r.chunks(),
-        r.deletions());
+    c.counters().skipIds(Math.max(0, highestChunk - c.cluster().nextChunk()) + ID_GAP);
   }
 
   /**

@@ -73,7 +73,9 @@ final class ReceiveFenceTest {
     try (WriteTxn txn = w.store.write()) {
       Changes c = w.state.begin(txn, w.nowNs);
       for (int i = 0; i <= Inodes.MAX_DEPTH; i++) {
-        Attr attr = Attrs.fresh(c.nextInode(), FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", w.nowNs);
+        Attr attr =
+            Attrs.fresh(
+                c.counters().nextInode(), FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", w.nowNs);
         c.put(Table.INODES.key(attr.inode()), new InodeRow(attr, deep, "d", ""));
         deep = attr.inode();
       }

@@ -3,7 +3,7 @@ package dev.ashlar.master.state;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.state.extent.ExtentView;
-import dev.ashlar.master.state.table.ClusterRows;
+import dev.ashlar.master.state.table.ClusterCounters;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows;
@@ -71,7 +71,7 @@ final class StateDump {
             k.startsWith(table(Table.SESSIONS))
                 || k.startsWith(table(Table.REPLIES))
                 || k.startsWith(table(Table.CLUSTER)));
-    return rows + ClusterRows.time(c, 0).toString();
+    return rows + new ClusterCounters(c, 0).row().toString();
   }
 
   private static String table(Table table) {

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.ClusterRows;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -53,7 +52,7 @@ public final class BlockCommands {
     }
     int[] roots = row.roots().clone();
     System.arraycopy(m.parityRoots(), 0, roots, policy.k(), policy.m());
-    c.updateChunk(row, Chunks.withRoots(row, roots));
+    c.chunkChanges().updateChunk(row, Chunks.withRoots(row, roots));
     for (int i = policy.k(); i < roots.length; i++) {
       if (roots[i] != row.roots()[i]) {
         BlockKey block = new BlockKey(m.chunk(), m.version(), i);
@@ -83,7 +82,7 @@ public final class BlockCommands {
     ChunkRow changed = changed(row, group, b.disk(), index, present);
     if (changed != null
         && (changed.missing() != row.missing() || changed.onReplacement() != row.onReplacement())) {
-      c.updateChunk(row, changed);
+      c.chunkChanges().updateChunk(row, changed);
     }
   }
 
@@ -98,7 +97,8 @@ public final class BlockCommands {
         && next.chunk() == row.chunk()
         && next.targets()[index] == b.disk()
         && Chunks.isShared(row, Inodes.policy(c.groupOf(row).policy()))) {
-      c.putStaged(
+      Staging.putStaged(
+          c,
           owner.inode(),
           owner.index(),
           new StagedRow(
@@ -134,7 +134,7 @@ public final class BlockCommands {
     for (DeletionKey k : m.keys()) {
       if (c.deletion(k.group(), k.chunk(), k.version()) != null) {
         c.delete(Table.DELETIONS.key(k.group(), k.chunk(), k.version()));
-        c.cluster(ClusterRows.deletions(c.cluster(), -1));
+        c.counters().countDeletions(-1);
       }
     }
   }

@@ -97,7 +97,7 @@ record Cloning(Changes c, CloneRange m) {
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(m.offset(), m.offset() + length);
     for (ExtentRow extent : page.extents()) {
-      c.putChunkEntry(c.entryOf(extent).asCloned());
+      c.chunkChanges().putChunkEntry(c.entryOf(extent).asCloned());
       editor.write(
           extent.withRange(extent.offset() - m.sourceOffset() + m.offset(), extent.length()));
     }

@@ -49,8 +49,8 @@ public final class Commits {
         throw new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + " is listed twice");
       }
       Accepted accepted = checkNew(inode, epoch, chunk);
-      c.removeStaged(inode, chunk.index(), accepted.staged());
-      c.addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
+      Staging.removeStaged(c, inode, chunk.index(), accepted.staged());
+      c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
       bySlot.put(chunk.index(), accepted.row());
     }
     return bySlot;

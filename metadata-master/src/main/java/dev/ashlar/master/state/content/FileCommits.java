@@ -175,8 +175,8 @@ public final class FileCommits {
     List<ChunkPlace> spares = new Staging(c).stage(m.inode(), m.epoch(), m.next());
     c.accept();
     for (ChunkRow chunk : chunks.values()) {
-      long pack = c.nextInode();
-      c.putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
+      long pack = c.counters().nextInode();
+      c.chunkChanges().putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
     int slot = m.chunks().isEmpty() ? 0 : m.chunks().getFirst().index();
     FilesCommitted nothing = new FilesCommitted(List.of(), null, spares);
@@ -256,7 +256,7 @@ public final class FileCommits {
     }
 
     namer.checkQuota(name, file::size);
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     int gid = Namespace.group(directory, target.gid());
     Attr empty =
         Attrs.fresh(

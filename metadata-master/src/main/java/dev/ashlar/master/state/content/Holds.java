@@ -137,7 +137,7 @@ public final class Holds {
     LeaseRow lease = c.lease(inode);
     if (lease == null && isSettling(inode)) {
       if (wish == LeaseWish.RECALL && row.ticket == 0) {
-        update(inode, row, 0, c.nextEpoch());
+        update(inode, row, 0, c.counters().nextEpoch());
       }
       return; // the lease is passed on afterwards
     }
@@ -155,7 +155,7 @@ public final class Holds {
                         + Long.toHexString(lease.client())
                         + ": close it there first"));
     if (wish == LeaseWish.RECALL && row.epoch == 0 && row.ticket == 0) {
-      update(inode, row, 0, c.nextEpoch());
+      update(inode, row, 0, c.counters().nextEpoch());
       recall(writer.hold, writer.epoch);
     }
   }

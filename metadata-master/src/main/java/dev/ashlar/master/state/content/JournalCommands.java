@@ -53,10 +53,10 @@ public final class JournalCommands {
           "inode " + m.inode() + ": its policy changed while a journal was being placed");
     }
     Inodes.dropContentXattrs(c, m.inode());
-    long id = c.nextChunk();
+    long id = c.counters().nextChunk();
     c.put(
         Table.JOURNALS.key(id),
-        new JournalRow(id, m.inode(), m.epoch(), m.group(), m.disks(), c.nextInode()));
+        new JournalRow(id, m.inode(), m.epoch(), m.group(), m.disks(), c.counters().nextInode()));
     c.put(Table.OPEN_JOURNALS.key(m.inode()), new Journals.OpenRow(id));
     List<BlockPlace> replicas =
         Arrays.stream(m.disks()).mapToObj(disk -> new BlockPlace("", disk, false)).toList();

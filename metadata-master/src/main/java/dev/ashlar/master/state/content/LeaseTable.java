@@ -57,7 +57,7 @@ public final class LeaseTable {
   }
 
   long open(long inode, long client) {
-    long epoch = c.nextEpoch();
+    long epoch = c.counters().nextEpoch();
     c.put(Table.LEASES.key(inode), new LeaseRow(epoch, client));
     c.put(Table.LEASE_EPOCHS.key(epoch), new LeaseOwner(inode, client));
     c.put(Table.CLIENT_LEASES.key(client, epoch), new byte[0]);
@@ -143,6 +143,6 @@ public final class LeaseTable {
   }
 
   void dropStaged(Found<StagedRow> staged) {
-    c.dropStaged(Keys.number(staged.key(), 0), Tables.index(staged.key()), staged.row());
+    Staging.dropStaged(c, Keys.number(staged.key(), 0), Tables.index(staged.key()), staged.row());
   }
 }

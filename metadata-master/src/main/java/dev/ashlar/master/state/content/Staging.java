@@ -2,7 +2,9 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockToken;
@@ -89,7 +91,7 @@ public final class Staging {
   public void discard(long inode, int slot) {
     StagedRow staged = c.staged(inode, slot);
     if (staged != null) {
-      c.dropStaged(inode, slot, staged);
+      dropStaged(c, inode, slot, staged);
     }
   }
 
@@ -99,8 +101,9 @@ public final class Staging {
       throw new IllegalStateException("Group " + groupId + " was checked and is gone");
     }
     StagedRow row =
-        new StagedRow(c.nextChunk(), 1, 0, epoch, groupId, group.epoch(), targets(group), 0);
-    c.putStaged(inode, index, row);
+        new StagedRow(
+            c.counters().nextChunk(), 1, 0, epoch, groupId, group.epoch(), targets(group), 0);
+    putStaged(c, inode, index, row);
     return place(index, row, group, 0, 0);
   }
 
@@ -135,5 +138,21 @@ public final class Staging {
         blocks,
         new int[0],
         unsigned);
+  }
+
+  public static void putStaged(Changes c, long inode, int index, StagedRow row) {
+    c.put(Table.STAGED.key(inode, index), row);
+    c.put(Table.STAGED_CHUNKS.key(row.chunk()), new ChunkOwner(inode, index));
+  }
+
+  public static void removeStaged(Changes c, long inode, int index, StagedRow row) {
+    c.delete(Table.STAGED.key(inode, index));
+    c.delete(Table.STAGED_CHUNKS.key(row.chunk()));
+  }
+
+  /** Discards an uncommitted chunk and queues its blocks for deletion. */
+  public static void dropStaged(Changes c, long inode, int index, StagedRow row) {
+    removeStaged(c, inode, index, row);
+    c.chunkChanges().queueDeletion(row.group(), row.chunk(), row.version(), inode);
   }
 }

@@ -218,11 +218,11 @@ public final class StepwiseEdit {
   private void adopt(Attr file, CommittedChunk chunk) {
     Commits.Accepted accepted = check(file, chunk);
     if (accepted.staged().base() == 0) {
-      c.addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
+      c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
     } else {
       c.oldRows().extendChunk(file, accepted.index(), accepted.row());
     }
-    c.removeStaged(change.stagedUnder(), chunk.index(), accepted.staged());
+    Staging.removeStaged(c, change.stagedUnder(), chunk.index(), accepted.staged());
     ChunkHolder.add(c, source, chunk.index(), accepted.row());
   }
 
@@ -237,7 +237,7 @@ public final class StepwiseEdit {
     ExtentEditor editor = ExtentEditor.next(c, file);
     boolean packed = map().packed();
     boolean finished = action.test(editor);
-    c.putFileMap(inode, map().withPacked(packed));
+    c.fileMaps().put(inode, map().withPacked(packed));
     return finished;
   }
 
@@ -261,7 +261,7 @@ public final class StepwiseEdit {
             cursor,
             extent -> {
               if (change.kind() == Kind.CLONE) {
-                c.putChunkEntry(c.entryOf(extent).asCloned());
+                c.chunkChanges().putChunkEntry(c.entryOf(extent).asCloned());
               }
               editor.write(
                   extent.withRange(extent.offset() - from + edit.offset(), extent.length()));
@@ -285,7 +285,7 @@ public final class StepwiseEdit {
     c.putAttr(file, attr);
     for (ExtentRow first : new ExtentView(c).current(inode, 0, 1, 1)) {
       if (first.born() == attr.version()) {
-        c.putFileMap(inode, map().withPacked(c.entryOf(first).pack() != 0));
+        c.fileMaps().put(inode, map().withPacked(c.entryOf(first).pack() != 0));
       }
     }
     return switch (change.kind()) {

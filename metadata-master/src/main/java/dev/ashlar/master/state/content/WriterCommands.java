@@ -88,7 +88,7 @@ public final class WriterCommands {
   public long makeUnnamed(Command.Mknod m) {
     InodeRow parent = Inodes.directory(c, m.parent());
     Policy policy = Inodes.policyFor(c, m.parent(), m.policy());
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     c.putInode(file(inode, m.mode(), m.uid(), Namespace.group(parent, m.gid()), policy));
     return inode;
   }
@@ -102,7 +102,7 @@ public final class WriterCommands {
     if (m.chunks() != 0) {
       staging.check(policy, 0, m.chunks(), m.groups(), _ -> true);
     }
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     c.putInode(file(inode, m.mode(), m.uid(), gid, policy));
     new PendingCharges(c).stageIn(m.policyParent(), inode);
     long epoch = leases.open(inode, client);

@@ -19,8 +19,8 @@ public final class ChunkHolder {
 
   /** Creates an empty holder and returns its inode number. */
   public static long create(Changes c) {
-    long inode = c.nextInode();
-    c.putFileMap(inode, FileMap.empty(VERSION).deletedAt(VERSION));
+    long inode = c.counters().nextInode();
+    c.fileMaps().put(inode, FileMap.empty(VERSION).deletedAt(VERSION));
     return inode;
   }
 

@@ -26,7 +26,7 @@ public final class ExtentEditor {
     table = new ExtentTable(c, inode);
     c.oldRows().migrateSlice(inode);
     unmigrated = !c.keys(Table.CHUNKS.key(inode), 1).isEmpty();
-    c.putFileMap(inode, table.map().withVersion(version));
+    c.fileMaps().put(inode, table.map().withVersion(version));
   }
 
   /** Starts the version after that of {@code file}. */
@@ -89,13 +89,13 @@ public final class ExtentEditor {
     punch(extent.offset(), extent.end());
     table.addMerged(extent.withLife(version, 0));
     if (extent.offset() == 0) {
-      c.putFileMap(inode, table.map().withPacked(c.entryOf(extent).pack() != 0));
+      c.fileMaps().put(inode, table.map().withPacked(c.entryOf(extent).pack() != 0));
     }
   }
 
   /** Starts a version with the same content, which does not conflict with the file's writer. */
   public static void keepContent(Changes c, long inode) {
     c.oldRows().migrateSlice(inode);
-    c.putFileMap(inode, new ExtentTable(c, inode).map());
+    c.fileMaps().put(inode, new ExtentTable(c, inode).map());
   }
 }

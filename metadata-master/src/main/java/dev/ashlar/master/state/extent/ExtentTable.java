@@ -59,10 +59,12 @@ public final class ExtentTable {
   void addOnly(ExtentRow extent, FileMap empty) {
     c.insert(key(inode, extent.end(), 0), extent);
     c.insert(referenceKey(extent), new Range(extent.chunkOffset(), extent.length()));
-    c.putChunkEntry(c.entryOf(extent).count(inode, extent.length(), 1));
-    c.putFileMap(
-        inode,
-        empty.withTotals(empty.totals().count(c.policyOf(extent.group()), extent.length(), 0, 1)));
+    c.chunkChanges().putChunkEntry(c.entryOf(extent).count(inode, extent.length(), 1));
+    c.fileMaps()
+        .put(
+            inode,
+            empty.withTotals(
+                empty.totals().count(c.policyOf(extent.group()), extent.length(), 0, 1)));
   }
 
   void remove(ExtentRow extent) {
@@ -108,17 +110,19 @@ public final class ExtentTable {
   }
 
   private void count(ExtentRow extent, int sign) {
-    c.putChunkEntry(c.entryOf(extent).count(inode, extent.length(), sign));
+    c.chunkChanges().putChunkEntry(c.entryOf(extent).count(inode, extent.length(), sign));
     if (extent.isCurrent()) {
       ExtentRow next = after(extent.end());
       int neighbours =
           (find(extent.offset(), 0) != null ? 1 : 0)
               + (next != null && next.offset() == extent.end() ? 1 : 0);
       FileMap map = map();
-      c.putFileMap(
-          inode,
-          map.withTotals(
-              map.totals().count(c.policyOf(extent.group()), extent.length(), neighbours, sign)));
+      c.fileMaps()
+          .put(
+              inode,
+              map.withTotals(
+                  map.totals()
+                      .count(c.policyOf(extent.group()), extent.length(), neighbours, sign)));
     }
   }
 }

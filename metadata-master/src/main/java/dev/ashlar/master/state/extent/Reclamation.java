@@ -35,7 +35,7 @@ public final class Reclamation {
       c.oldRows().migrateSlice(file.inode());
       FileMap map = new ExtentTable(c, file.inode()).map();
       // The map is ahead of the file while a continuation builds the next version.
-      c.putFileMap(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
+      c.fileMaps().put(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
       if (c.level() >= FeatureLevel.NODE_QUERIES) {
         c.put(Table.DELETED_ATTRS.key(file.inode()), Attrs.links(file, 0, c.nowNs()));
       }
@@ -49,7 +49,7 @@ public final class Reclamation {
       return;
     }
     ReadableVersions readable = map.readable().intersect(batch.keep);
-    c.putFileMap(batch.inode, map.withReadable(readable));
+    c.fileMaps().put(batch.inode, map.withReadable(readable));
     ExtentTable table = new ExtentTable(c, batch.inode);
     for (int i = 0; i < batch.ends.length; i++) {
       ExtentRow extent = table.find(batch.ends[i], batch.deaths[i]);
@@ -67,7 +67,7 @@ public final class Reclamation {
       if (budget <= 0 || map == null || !map.deleted() || c.isMapPinned(inode)) {
         continue;
       }
-      c.putFileMap(inode, map.withReadable(ReadableVersions.NONE));
+      c.fileMaps().put(inode, map.withReadable(ReadableVersions.NONE));
       c.oldRows().migrateRange(inode, 0, Long.MAX_VALUE, budget);
       ExtentTable table = new ExtentTable(c, inode);
       for (byte[] prefix : List.of(Table.EXTENTS.key(inode), Table.RETIRED_EXTENTS.key(inode))) {
@@ -77,7 +77,7 @@ public final class Reclamation {
         }
       }
       if (budget > 0) {
-        c.removeFileMap(inode);
+        c.fileMaps().remove(inode);
         c.delete(Table.TOMBSTONES.key(inode));
         c.delete(Table.DELETED_ATTRS.key(inode));
       }

@@ -193,7 +193,7 @@ public final class Relocation {
       if (page.size() < limit) {
         return true;
       }
-      c.flushFileMaps();
+      c.fileMaps().flushExisting();
     }
     return false;
   }
@@ -309,7 +309,11 @@ public final class Relocation {
 
   private void inheritFlags(ChunkEntry source, ChunkEntry target) {
     ChunkEntry entry = source.cloned() ? target.asCloned() : target;
-    c.putChunkEntry(source.pack() != 0 && target.pack() == 0 ? entry.asPack(c.nextInode()) : entry);
+    c.chunkChanges()
+        .putChunkEntry(
+            source.pack() != 0 && target.pack() == 0
+                ? entry.asPack(c.counters().nextInode())
+                : entry);
   }
 
   private ChunkRow target(Move move) {

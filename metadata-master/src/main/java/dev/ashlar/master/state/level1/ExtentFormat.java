@@ -83,7 +83,7 @@ final class ExtentFormat implements ContentFormat {
     ExtentRow whole = ExtentRow.of(start, chunk.row().storedLength(), chunk.row());
     ExtentEditor editor = ExtentEditor.next(c, file);
     if (chunk.staged().base() == 0) {
-      c.addChunk(ChunkEntry.unreferenced(file.inode(), chunk.row()));
+      c.chunkChanges().addChunk(ChunkEntry.unreferenced(file.inode(), chunk.row()));
       editor.punch(start, start + chunkBytes);
       editor.write(whole);
     } else {
@@ -112,8 +112,8 @@ final class ExtentFormat implements ContentFormat {
           "Chunk " + index + " cannot be extended in place: allocate it again with 'fresh'");
     }
     ChunkRow old = c.chunkOf(prefix);
-    c.queueDeletion(old.group(), old.chunk(), old.version(), file.inode());
-    c.updateChunk(old, row);
+    c.chunkChanges().queueDeletion(old.group(), old.chunk(), old.version(), file.inode());
+    c.chunkChanges().updateChunk(old, row);
     return prefix.length();
   }
 
@@ -121,7 +121,7 @@ final class ExtentFormat implements ContentFormat {
   public Pack beginPack(InodeRow staged, Commits.Accepted chunk) {
     long number = staged.attr().inode();
     contents.deleteInode(staged);
-    c.addChunk(ChunkEntry.unreferenced(number, chunk.row()).asPack(number));
+    c.chunkChanges().addChunk(ChunkEntry.unreferenced(number, chunk.row()).asPack(number));
     return new Pack() {
       @Override
       public void add(Attr file, long offset, long length) {

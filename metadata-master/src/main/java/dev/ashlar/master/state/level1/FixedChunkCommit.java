@@ -6,6 +6,7 @@ import dev.ashlar.master.state.content.ContentChanges;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
+import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.StepwiseEdit;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -49,7 +50,7 @@ record FixedChunkCommit(
     namer.check(file, name, m.release());
 
     for (Accepted a : accepted) {
-      c.removeStaged(m.inode(), a.index(), a.staged());
+      Staging.removeStaged(c, m.inode(), a.index(), a.staged());
       ContentFormat.of(c, contents).publish(file.attr(), a);
     }
     contents.resize(file, m.size(), m.modifiedNs());

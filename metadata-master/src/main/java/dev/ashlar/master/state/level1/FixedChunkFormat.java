@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Feature level 1: a chunk belongs to one position of one file, and a pack is an inode with slices.
@@ -42,13 +44,13 @@ final class FixedChunkFormat implements ContentFormat {
       dropSlice(inode);
     }
     if (old != null && old.chunk() == a.row().chunk()) {
-      c.queueDeletion(old.group(), old.chunk(), old.version(), inode);
-      c.putChunk(inode, a.index(), old, a.row(), a.group());
+      c.chunkChanges().queueDeletion(old.group(), old.chunk(), old.version(), inode);
+      putChunk(c, inode, a.index(), old, a.row());
     } else {
       if (old != null) {
-        c.dropChunk(inode, a.index(), old);
+        dropChunk(c, inode, a.index(), old);
       }
-      c.putChunk(inode, a.index(), null, a.row(), a.group());
+      putChunk(c, inode, a.index(), null, a.row());
     }
   }
 
@@ -64,7 +66,7 @@ final class FixedChunkFormat implements ContentFormat {
     if (kept > 0) {
       ChunkRow row = c.chunk(inode, first);
       if (row != null && row.validLength() > kept) {
-        c.putChunk(inode, first, row, Chunks.withValidLength(row, kept), c.groupOf(row));
+        putChunk(c, inode, first, row, Chunks.withValidLength(row, kept));
       }
     }
     dropChunks(inode, kept > 0 ? first + 1L : first);
@@ -142,7 +144,7 @@ final class FixedChunkFormat implements ContentFormat {
   private boolean dropPage(long inode, int from) {
     List<Found<ChunkRow>> page = c.chunks(inode, from, PAGE);
     for (Found<ChunkRow> f : page) {
-      c.dropChunk(inode, Tables.index(f.key()), f.row());
+      dropChunk(c, inode, Tables.index(f.key()), f.row());
     }
     return page.size() == PAGE;
   }
@@ -176,5 +178,32 @@ final class FixedChunkFormat implements ContentFormat {
     if (pack != Slices.NONE) {
       contents.deleteInode(Inodes.existing(c, pack));
     }
+  }
+
+  /**
+   * Writes a chunk row, whose masks must refer to the group's current epoch. It replaces {@code
+   * old}, if given.
+   */
+  static void putChunk(Changes c, long inode, int index, @Nullable ChunkRow old, ChunkRow row) {
+    if (old != null) {
+      uncount(c, old);
+    }
+    c.put(Table.CHUNKS.key(inode, index), row);
+    c.put(Table.CHUNK_INDEX.key(row.group(), row.chunk()), new ChunkOwner(inode, index));
+    c.chunkChanges().countChunk(row, 1);
+    c.counters().countData(row.validLength(), 0);
+  }
+
+  /** Removes a chunk from its file and queues its blocks for deletion. */
+  static void dropChunk(Changes c, long inode, int index, ChunkRow row) {
+    uncount(c, row);
+    c.delete(Table.CHUNKS.key(inode, index));
+    c.chunkChanges().queueDeletion(row.group(), row.chunk(), row.version(), inode);
+  }
+
+  private static void uncount(Changes c, ChunkRow row) {
+    c.chunkChanges().countChunk(row, -1);
+    c.counters().countData(-row.validLength(), 0);
+    c.delete(Table.CHUNK_INDEX.key(row.group(), row.chunk()));
   }
 }

@@ -98,7 +98,7 @@ final class FixedChunkStaging {
   private ChunkPlace newVersion(long inode, long epoch, int index, ChunkRow committed) {
     GroupRow group = c.groupOf(committed);
     long version = committed.lastVersion() + 1;
-    c.updateChunk(committed, Chunks.withLastVersion(committed, version));
+    c.chunkChanges().updateChunk(committed, Chunks.withLastVersion(committed, version));
     StagedRow row =
         new StagedRow(
             committed.chunk(),
@@ -109,7 +109,7 @@ final class FixedChunkStaging {
             group.epoch(),
             Staging.targets(group),
             unshared(committed, group, Inodes.policy(group.policy())));
-    c.putStaged(inode, index, row);
+    Staging.putStaged(c, inode, index, row);
     return staging.place(index, row, group, committed.storedLength(), committed.validLength());
   }
 }

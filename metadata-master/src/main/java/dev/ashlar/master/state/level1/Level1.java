@@ -99,6 +99,11 @@ public final class Level1 implements OldRows {
   }
 
   @Override
+  public void replaceChunk(long inode, int index, ChunkRow old, ChunkRow row) {
+    FixedChunkFormat.putChunk(c, inode, index, old, row);
+  }
+
+  @Override
   public void resize(Attr file, long size) {
     new FixedChunkFormat(c, contents()).resize(file, size);
   }

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.extent.ExtentTable;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.ClusterRows;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
@@ -39,7 +38,7 @@ final class Migration {
         done += pack(inode);
       } else if (c.bytes(Table.ORPHANS.key(inode)) != null) {
         int index = Tables.index(next.getFirst());
-        c.dropChunk(inode, index, Objects.requireNonNull(c.chunk(inode, index)));
+        FixedChunkFormat.dropChunk(c, inode, index, Objects.requireNonNull(c.chunk(inode, index)));
         done++;
       } else {
         done += range(inode, 0, Long.MAX_VALUE, rows - done);
@@ -89,7 +88,7 @@ final class Migration {
       c.delete(Table.PACK_FILES.key(pack, file));
       ExtentTable table = new ExtentTable(c, file);
       table.add(ExtentRow.of(0, slice.length(), row, slice.offset()));
-      c.putFileMap(file, table.map().withPacked(true));
+      c.fileMaps().put(file, table.map().withPacked(true));
     }
     c.delete(Table.PACKS.key(pack));
     c.deleteAll(Table.XATTRS.key(pack));
@@ -100,9 +99,10 @@ final class Migration {
 
   private void convert(ChunkRow row, long inode, int index, long pack) {
     c.delete(Table.CHUNKS.key(inode, index));
-    c.cluster(ClusterRows.data(c.cluster(), -row.validLength(), 0)); // its extents count instead
-    c.putChunkEntry(
-        ChunkEntry.unreferenced(inode, Chunks.withValidLength(row, row.storedLength()))
-            .asPack(pack));
+    c.counters().countData(-row.validLength(), 0); // its extents count instead
+    c.chunkChanges()
+        .putChunkEntry(
+            ChunkEntry.unreferenced(inode, Chunks.withValidLength(row, row.storedLength()))
+                .asPack(pack));
   }
 }

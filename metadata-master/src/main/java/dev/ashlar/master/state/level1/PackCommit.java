@@ -114,7 +114,7 @@ final class PackCommit {
       staging.check(policy, 0, 1, m.groups(), _ -> true);
     }
 
-    c.removeStaged(m.inode(), 0, accepted.staged());
+    Staging.removeStaged(c, m.inode(), 0, accepted.staged());
     leases.end(m.inode());
     return new Target(ContentFormat.of(c, contents).beginPack(staged, accepted), bytes, policy);
   }
@@ -161,7 +161,7 @@ final class PackCommit {
     if (existing != null) {
       names.remove(link.parent(), link.name(), existing);
     }
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     Attr fresh =
         Attrs.fresh(
             inode,

@@ -72,7 +72,7 @@ public final class DirectoryEntries {
     c.put(Table.ENTRIES.key(parent, name), new EntryRow(inode, row.attr().type()));
     Attr attr = directory ? row.attr() : Attrs.links(row.attr(), row.attr().links() + 1, c.nowNs());
     if (!directory && row.attr().links() == 0) {
-      c.countNames(1, 0);
+      c.counters().countNames(1, 0);
     }
     attach(row, attr, parent, name, true);
     changed.add(new EntryChange(ChangeKind.CREATED, inode, parent, name, directory));
@@ -90,13 +90,13 @@ public final class DirectoryEntries {
     touch(parent, -1, directory ? -1 : 0);
     InodeRow row = Inodes.existing(c, entry.inode());
     if (directory) {
-      c.countNames(0, -1);
+      c.counters().countNames(0, -1);
       contents.deleteInode(row);
       return;
     }
     int links = row.attr().links() - 1;
     if (links == 0) {
-      c.countNames(-1, 0);
+      c.counters().countNames(-1, 0);
       Tombstones.record(c, row);
       if (Holds.isHeld(c, entry.inode())) {
         new Holds(c).keepUnlinked(row);

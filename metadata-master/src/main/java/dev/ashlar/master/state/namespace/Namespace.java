@@ -40,7 +40,7 @@ public final class Namespace {
   public AttrReply mkdir(Command.Mkdir m) {
     InodeRow parent = requireFreeName(m.parent(), m.name());
     int inherited = parent.attr().mode() & Attrs.SET_GID;
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     Attr attr =
         Attrs.fresh(
             inode,
@@ -54,7 +54,7 @@ public final class Namespace {
             c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
     names.add(m.parent(), m.name(), inode);
-    c.countNames(0, 1);
+    c.counters().countNames(0, 1);
     return attr(inode);
   }
 
@@ -74,7 +74,7 @@ public final class Namespace {
               + MAX_TARGET_BYTES
               + " are allowed");
     }
-    long inode = c.nextInode();
+    long inode = c.counters().nextInode();
     c.putInode(
         new InodeRow(
             Attrs.fresh(

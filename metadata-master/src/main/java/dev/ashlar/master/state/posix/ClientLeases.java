@@ -21,7 +21,7 @@ public final class ClientLeases {
   }
 
   static long open(Changes c, long client) {
-    long epoch = c.nextEpoch();
+    long epoch = c.counters().nextEpoch();
     c.put(Table.LEASE_EPOCHS.key(epoch), new LeaseOwner(NO_INODE, client));
     c.put(Table.CLIENT_LEASES.key(client, epoch), new byte[0]);
     ChangeLog.countReaders(c, 1);

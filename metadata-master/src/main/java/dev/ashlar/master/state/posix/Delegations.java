@@ -172,7 +172,7 @@ public final class Delegations {
     if (c.keys(Table.DELEGATIONS.key(), MAX_DELEGATIONS).size() == MAX_DELEGATIONS) {
       return null;
     }
-    long first = c.reserveInodes(RANGE + 1);
+    long first = c.counters().reserveInodes(RANGE + 1);
     Row row = new Row(hold, client, first, first, first + RANGE, 0, new long[0]);
     holds.registerDelegation(hold, row.end);
     store(row);
@@ -233,7 +233,7 @@ public final class Delegations {
     if (isLapsed(c, row)) {
       revoke(row);
     } else if (!Holds.isRecalled(c, row.hold)) {
-      holds.recall(row.hold, c.nextEpoch());
+      holds.recall(row.hold, c.counters().nextEpoch());
     }
   }
 

@@ -42,7 +42,7 @@ final class LockTable {
       c.put(indexKey(m.clientLease(), m.key()), m.key());
     }
     InodeRow file = c.inode(m.key().inode());
-    return new PosixReply.Granted(c.nextEpoch(), file == null ? null : file.attr());
+    return new PosixReply.Granted(c.counters().nextEpoch(), file == null ? null : file.attr());
   }
 
   /** A conflicting lock of another owner, except for those that {@link LeaseGrace} would revoke. */

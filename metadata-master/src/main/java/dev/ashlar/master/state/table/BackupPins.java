@@ -104,7 +104,7 @@ public final class BackupPins {
           ChunkEntry entry =
               Objects.requireNonNull(c.chunkEntry(Keys.number(key, 2), Keys.number(key, 1)));
           if (!others.keep(Objects.requireNonNull(entry.row()), ended)) {
-            c.deleteChunk(entry);
+            c.chunkChanges().deleteChunk(entry);
           }
         });
   }

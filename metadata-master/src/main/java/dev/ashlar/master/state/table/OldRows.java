@@ -20,6 +20,9 @@ public interface OldRows {
   /** Replaces the chunk at an index of a file with its longer version. */
   void extendChunk(Attr file, int index, ChunkRow longer);
 
+  /** Replaces the row of a chunk that has not been migrated. */
+  void replaceChunk(long inode, int index, ChunkRow old, ChunkRow row);
+
   /** At level 1, drops or shortens the chunks and the slice past a new end of the file. */
   void resize(Attr file, long size);
 

@@ -107,7 +107,7 @@ public final class UsageLedger {
       FileMap map = attr.isDirectory() ? null : c.fileMap(attr.inode());
       ledger.add(found.row().parent(), charge(attr, map), attr.isDirectory() ? 1 : 0);
       if (map != null && c.hasRetiredExtents(attr.inode())) {
-        c.putFileMap(attr.inode(), map);
+        c.fileMaps().put(attr.inode(), map);
       }
     }
     ledger.store(c);

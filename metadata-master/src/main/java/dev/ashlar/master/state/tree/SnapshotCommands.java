@@ -134,7 +134,7 @@ public final class SnapshotCommands {
     } while (c.bytes(Table.SNAPSHOT_SLOTS.key(slot)) != null);
     SnapshotRow row =
         new SnapshotRow(
-            c.nextEpoch(),
+            c.counters().nextEpoch(),
             slot,
             m.directory(),
             m.name(),
@@ -219,7 +219,7 @@ public final class SnapshotCommands {
               c.delete(key);
               FileMap map = c.fileMap(Keys.number(key, 1));
               if (map != null) {
-                c.putFileMap(Keys.number(key, 1), map);
+                c.fileMaps().put(Keys.number(key, 1), map);
               }
             });
     if (!done || !RowHistory.sweep(c, m.id())) {

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.DigestRow;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -61,8 +62,9 @@ final class DigestComparisonTest {
     metadata.proposeAndWait(new LogCommand.CreateGroup("mirror-1", new long[] {DISK}));
     change(c -> {
       for (int i = 0; i < CHUNKS; i++) {
-        ChunkRow row = new ChunkRow(c.nextChunk(), 1, 1, GROUP, 1, 10, 10, 0, 0, new int[] {7});
-        c.addChunk(ChunkEntry.unreferenced(2, row).count(2, 10, 1));
+        ChunkRow row =
+            new ChunkRow(c.counters().nextChunk(), 1, 1, GROUP, 1, 10, 10, 0, 0, new int[] {7});
+        c.chunkChanges().addChunk(ChunkEntry.unreferenced(2, row).count(2, 10, 1));
         sum += term(row.chunk());
       }
     });
@@ -173,8 +175,12 @@ final class DigestComparisonTest {
   void onlyAnExplainedSurplusIsPostponedAndOnlyForAWhile() throws AshlarException {
     audit();
     change(c -> {
-      c.queueDeletion(GROUP, c.nextChunk(), 1, 2);
-      c.putStaged(2, 0, new StagedRow(c.nextChunk(), 1, 0, 1, GROUP, 1, new long[] {DISK}, 0));
+      c.chunkChanges().queueDeletion(GROUP, c.counters().nextChunk(), 1, 2);
+      Staging.putStaged(
+          c,
+          2,
+          0,
+          new StagedRow(c.counters().nextChunk(), 1, 0, 1, GROUP, 1, new long[] {DISK}, 0));
     });
     assertSurplusIsListedOnce("a new leader");
 
