@@ -95,7 +95,7 @@ final class BatchedRead {
       for (FileExtent extent : bytes.extents()) {
         PageCache.copy(extent, payload);
       }
-      return new BlockData(bytes.offset(), bytes.crcs(), bytes.blockLength());
+      return bytes.header();
     }
   }
 }

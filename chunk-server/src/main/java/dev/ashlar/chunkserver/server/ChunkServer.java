@@ -51,7 +51,7 @@ public final class ChunkServer implements AutoCloseable {
   private final Deque<Part> parts = new ArrayDeque<>();
   private final Set<Long> reportingDisks = ConcurrentHashMap.newKeySet();
   private final Set<Long> adoptingDisks = ConcurrentHashMap.newKeySet();
-  private final Set<ChunkHandler.DiskBlock> suspects = ConcurrentHashMap.newKeySet();
+  private final Set<BlockReads.DiskBlock> suspects = ConcurrentHashMap.newKeySet();
   private final TokenVerifier gate;
   private final RevocationFeed revocations;
   private final HeartbeatOutbox outbox = new HeartbeatOutbox(this::requestHeartbeat);
@@ -408,7 +408,7 @@ public final class ChunkServer implements AutoCloseable {
   }
 
   /** Schedules the verification of a block that could not be sent to a reader. */
-  private void suspect(ChunkHandler.DiskBlock b) {
+  private void suspect(BlockReads.DiskBlock b) {
     if (suspects.size() >= MAX_SUSPECTS || !suspects.add(b)) {
       return;
     }

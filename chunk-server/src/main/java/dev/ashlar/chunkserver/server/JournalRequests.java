@@ -20,29 +20,26 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 record JournalRequests(TokenVerifier gate, DiskSet disks) {
   /** The payload must stay valid until the result is complete. */
-  CompletableFuture<? extends ChunkReply> start(ReplicaRequest request, ByteBuf payload) {
+  CompletableFuture<? extends ChunkReply> start(ReplicaRequest request, ByteBuf payload)
+      throws AshlarException {
     BlockToken token = request.token();
     long journal = token.chunk();
-    try {
-      gate.checkWrite(token, JournalFormat.block(journal, 0), JournalFormat.GROUP);
-      boolean fromLeader = token.epoch() == JournalFormat.FENCE_EPOCH;
-      if (token.epoch() <= 0 || fromLeader == (request instanceof ReplicaRequest.AppendJournal)) {
-        throw new AshlarException(
-            ErrorCode.BAD_TOKEN,
-            "Refused: only the writer appends to a journal, and only the leader fences or deletes it");
-      }
-      JournalStore store = disks.serving(request.disk()).journals();
-      return switch (request) {
-        case ReplicaRequest.AppendJournal m -> {
-          checkRecord(m.record(), payload.readableBytes());
-          yield store.append(journal, m.record(), token.epoch(), m.crcs(), payload.nioBuffers());
-        }
-        case ReplicaRequest.FenceJournal _ -> store.fence(journal);
-        case ReplicaRequest.DeleteJournal _ -> store.delete(journal);
-      };
-    } catch (AshlarException e) {
-      return CompletableFuture.failedFuture(e);
+    gate.checkWrite(token, JournalFormat.block(journal, 0), JournalFormat.GROUP);
+    boolean fromLeader = token.epoch() == JournalFormat.FENCE_EPOCH;
+    if (token.epoch() <= 0 || fromLeader == (request instanceof ReplicaRequest.AppendJournal)) {
+      throw new AshlarException(
+          ErrorCode.BAD_TOKEN,
+          "Refused: only the writer appends to a journal, and only the leader fences or deletes it");
     }
+    JournalStore store = disks.serving(request.disk()).journals();
+    return switch (request) {
+      case ReplicaRequest.AppendJournal m -> {
+        checkRecord(m.record(), payload.readableBytes());
+        yield store.append(journal, m.record(), token.epoch(), m.crcs(), payload.nioBuffers());
+      }
+      case ReplicaRequest.FenceJournal _ -> store.fence(journal);
+      case ReplicaRequest.DeleteJournal _ -> store.delete(journal);
+    };
   }
 
   /** A page of blocks for fsck, which learns about journals from the masters instead. */

@@ -31,7 +31,7 @@ record MaskedRead(MaskedChunk chunk, ChunkRequest.ReadBlock stored) {
         || r.offset() < 0
         || r.offset() >= chunk.blockLength(block)
         || r.length() < 1
-        || r.length() > ChunkHandler.MAX_READ_BYTES) {
+        || r.length() > BlockReads.MAX_READ_BYTES) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "Cannot read " + r.length() + " bytes at " + r.offset() + " of " + r.block());

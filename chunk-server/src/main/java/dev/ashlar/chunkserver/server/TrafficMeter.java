@@ -40,7 +40,7 @@ final class TrafficMeter {
     } else if (request instanceof ChunkRequest.ReadBlock read
         && read.token().chunk() != BlockToken.ANY_CHUNK
         && read.token().group() != JournalFormat.GROUP) {
-      readBytes.addAndGet(Math.clamp(read.length(), 0, ChunkHandler.MAX_READ_BYTES));
+      readBytes.addAndGet(Math.clamp(read.length(), 0, BlockReads.MAX_READ_BYTES));
     } else if (request instanceof ChunkRequest.ReadBlocks batch) {
       batch.reads().forEach(read -> count(read, 0));
     }

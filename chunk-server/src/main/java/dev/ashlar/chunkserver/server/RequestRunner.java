@@ -1,0 +1,127 @@
+package dev.ashlar.chunkserver.server;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ReplicaRequest;
+import dev.ashlar.protocol.rpc.RpcRequest;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs requests that read an index on a small thread pool per disk, because a page fault would
+ * block the event loop. It also logs and answers the failures of all requests. Thread-safe.
+ */
+final class RequestRunner {
+  private static final Logger LOG = LoggerFactory.getLogger(ChunkHandler.class);
+
+  private static final int LOOKUP_THREADS = 4;
+  private static final int LOOKUP_QUEUE = 4_096;
+
+  private final String server;
+  private final DiskSet disks;
+  private final PerDiskExecutor lookups;
+  private final BackgroundReads backgroundReads;
+  private final RateLimitedLog refusalLog;
+  private final AuditLog audit;
+
+  RequestRunner(String server, DiskSet disks, BackgroundWindow window, World world) {
+    this.server = server;
+    this.disks = disks;
+    audit = new AuditLog(world::nanoTime);
+    refusalLog = new RateLimitedLog(LOG, TimeUnit.SECONDS.toNanos(10), world::nanoTime);
+    lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
+    backgroundReads = new BackgroundReads(server, window, world);
+  }
+
+  /** A request handler that reads an index. */
+  interface Lookup {
+    void run() throws AshlarException;
+  }
+
+  /**
+   * Rejects a disk that is out of service before queueing, because its threads may be stuck
+   * forever.
+   */
+  void lookUp(RpcRequest request, long disk, Lookup job) throws AshlarException {
+    var _ = disks.inService(disk);
+    run(request, disk, job);
+  }
+
+  void run(RpcRequest request, long disk, Lookup job) {
+    BiConsumer<Long, Runnable> threads =
+        request.message() instanceof ChunkRequest.ReadBlock read && BlockReads.isBackground(read)
+            ? backgroundReads::execute
+            : lookups::execute;
+    try {
+      threads.accept(
+          disk,
+          () -> {
+            try {
+              job.run();
+            } catch (AshlarException e) {
+              fail(request, e);
+            } catch (RuntimeException e) {
+              LOG.error("{}: internal error while handling {}", server, request.message(), e);
+              request.fail(
+                  ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + e);
+            }
+          });
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // OOM: no native thread
+      request.fail(ErrorCode.RETRY, "Chunk server " + server + " has too many requests waiting");
+    }
+  }
+
+  void finish(RpcRequest request, CompletableFuture<? extends ChunkReply> answer) {
+    var _ =
+        answer.whenComplete((reply, error) -> {
+          if (error == null) {
+            request.reply(reply);
+          } else {
+            fail(request, error);
+          }
+        });
+  }
+
+  void fail(RpcRequest request, Throwable error) {
+    Throwable cause =
+        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+    if (cause instanceof AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.BAD_TOKEN) {
+        audit.denial(request, e.getMessage());
+      }
+      if (e.code() == ErrorCode.STALE_EPOCH && request.message() instanceof ReplicaRequest) {
+        request.fail(e); // routine: a reader had the journal folded
+        return;
+      }
+      switch (e.code()) {
+        case BAD_TOKEN, STALE_EPOCH, INVALID, CORRUPT, CONFLICT ->
+            refusalLog.warn(
+                server + " refused a request of " + request.peer() + ": " + e.getMessage());
+        default ->
+            LOG.debug(
+                "{} could not do a request of {}: {}", server, request.peer(), e.getMessage());
+      }
+      request.fail(e);
+    } else {
+      LOG.error("{}: internal error", server, cause);
+      request.fail(ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + cause);
+    }
+  }
+
+  /**
+   * Completes the queued requests, waiting a limited time. Returns whether all threads have ended.
+   */
+  boolean stop() {
+    boolean backgroundEnded = backgroundReads.stop();
+    return lookups.finish() && backgroundEnded;
+  }
+}
