@@ -26,62 +26,40 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Narrowing;
-import dev.ashlar.master.placement.SpacePressure;
-import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.state.AppliedChanges;
-import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.message.ChunkRequest;
-import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.JobStatus;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * The services and soft state of one term of leadership. A master creates an instance when it
- * becomes the leader and discards it when the term ends. Only the duty thread may call {@link
- * #run}; the rest is thread-safe.
+ * Creates and connects the services and soft state of one term of leadership. A master creates an
+ * instance when it becomes the leader and discards it when the term ends. Thread-safe.
  */
 public final class Leader {
-  private static final Logger LOG = LoggerFactory.getLogger(Leader.class);
-
-  /** Identical proposals within this interval are suppressed. */
-  private static final long PROPOSAL_DEDUP_NS = 3_000_000_000L;
 
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
   private final long term;
   private final Metadata metadata;
   private final LongSupplier clock;
-  private final LongSupplier wallMs;
   private final ClusterClock clusterClock;
-  private final Job askMasterClocks;
   private final LivenessTracker liveness;
-  private final StoppedServers stopped;
   private final HealthMonitor health;
   private final JobBoard jobs;
-  private final TaskDispatcher dispatcher;
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
   private final BackupService backups;
@@ -92,26 +70,21 @@ public final class Leader {
   private final ScrubCoordinator scrubs;
   private final LeaseMonitor leases;
   private final ContentService content;
-  private final ContentMaintenance contentMaintenance;
   private final JournalService journals;
   private final JournalGate journalGate;
   private final BlockReportProcessor reports;
-  private final DigestAudit digestAudit;
   private final HealingService healing;
   private final Allocator allocator;
   private final LifecycleService lifecycle;
-  private final BlockDeleter deleter;
   private final Housekeeping housekeeping;
-  private final Map<LogCommand, Long> proposed = new HashMap<>();
-
-  private final PauseDetector pauseDetector;
-  private volatile List<String> masters = List.of();
+  private final HeartbeatHandler heartbeats;
+  private final LeaderDuties duties;
 
   /**
    * Starts the term. Blocks on a read barrier and on the first log commands.
    *
    * @param pauses the pause detector of this process
-   * @param wakeUp requests an early call of {@link #run}
+   * @param wakeUp requests an early run of the {@link LeaderDuties}
    */
   public Leader(
       long term,
@@ -124,18 +97,17 @@ public final class Leader {
       throws AshlarException {
     this.term = term;
     World world = metadata.world();
-    this.pauseDetector = pauses;
     pauses.takePausedNs(); // discard pauses from before this term
     this.metadata = metadata;
     clock = world::nanoTime;
-    wallMs = world::wallMs;
+    LongSupplier wallMs = world::wallMs;
     metadata.barrier();
     clusterClock =
         new ClusterClock(
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
     MasterClocks masterClocks = new MasterClocks(toServers, clusterClock, clock);
-    askMasterClocks =
-        () ->
+    Consumer<List<String>> askClocks =
+        masters ->
             masterClocks.run(
                 masters.stream()
                     .filter(address -> !address.equals(config.clientAddress()))
@@ -147,7 +119,7 @@ public final class Leader {
     tokenIssuer = new TokenIssuer(timing.tokenLife(), timing.keyAge(), wallMs);
     tokenIssuer.update(metadata.topology(), clock.getAsLong());
     liveness = new LivenessTracker(timing, metadata.topology(), clock);
-    stopped =
+    StoppedServers stopped =
         new StoppedServers(
             address ->
                 toServers
@@ -159,7 +131,8 @@ public final class Leader {
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
-    dispatcher = new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
+    TaskDispatcher dispatcher =
+        new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
     health.register(_ -> clusterClock.healthReasons(config.name()));
     leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
     rollback = new RollbackGuard(metadata, liveness::compareSoon);
@@ -180,7 +153,8 @@ public final class Leader {
                     liveness.awaitedServers().isEmpty()
                         ? Optional.of(clusterClock.offsets())
                         : Optional.empty()));
-    admission = new DiskAdmission(new ReplicatedSites(metadata, this::proposeOnce), liveness);
+    heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
+    admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
     health.register(admission::healthReasons);
     health.register(_ ->
         SecurityChecks.reasons(
@@ -188,10 +162,8 @@ public final class Leader {
             () -> new ClusterStatusBuilder(config, metadata).of(this),
             Instant.ofEpochMilli(metadata.world().wallMs())));
     content = new ContentService(metadata, leases);
-    contentMaintenance = new ContentMaintenance(metadata, leases.pins());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
-    digestAudit = new DigestAudit(metadata);
     allocator =
         new Allocator(
             metadata,
@@ -232,9 +204,29 @@ public final class Leader {
     health.register(_ -> healing.healthReasons());
     health.register(
         topology -> metadata.read(txn -> Narrowing.healthReasons(topology, new Tables(txn))));
-    deleter =
+    BlockDeleter deleter =
         new BlockDeleter(
             metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);
+    duties =
+        new LeaderDuties(
+            this,
+            metadata,
+            pauses,
+            tokenIssuer,
+            dispatcher,
+            housekeeping,
+            askClocks,
+            new ContentMaintenance(metadata, leases.pins()),
+            new DigestAudit(metadata),
+            deleter);
+  }
+
+  LeaderDuties duties() {
+    return duties;
+  }
+
+  public HeartbeatHandler heartbeats() {
+    return heartbeats;
   }
 
   long term() {
@@ -328,129 +320,8 @@ public final class Leader {
     return tokenIssuer.tokens(clock.getAsLong());
   }
 
-  /** Runs each periodic duty once. */
-  void run() {
-    Topology topology = metadata.reload();
-    liveness.topology(topology);
-    masters = masters();
-    tokenIssuer.update(topology, clock.getAsLong());
-    compensateForPause();
-    jobs.runDuty("clock", clusterClock::run);
-    jobs.runDuty("master-clocks", askMasterClocks);
-    jobs.runDuty("event-log", () -> health.run(topology));
-    jobs.runDuty("traffic", () -> health.sampleTraffic(() -> healing.status(0).bytesPerSecond()));
-    jobs.runDuty("task-expiry", dispatcher::expire);
-    jobs.runDuty("silent-servers", () -> dispatcher.failUnlessLive(liveness.freeSlots().keySet()));
-    jobs.runDuty("history", rollback::run);
-    jobs.runDuty("recovery-notes", () -> notes.run(topology));
-
-    jobs.runDuty("extents", () -> contentMaintenance.run(!rollback.held()));
-    if (rollback.held()) {
-      jobs.runDuty("redundancy-survey", () -> healing.survey(topology));
-      return; // the remaining duties move or delete data
-    }
-    jobs.runDuty("large-commands", metadata.continuations()::run);
-    jobs.runDuty(
-        "leases", () -> leases.run(() -> isShortOfSpace(topology), clusterClock.trustedMs()));
-    jobs.runDuty("backup-pins", () -> backups.run(() -> isShortOfSpace(topology)));
-    jobs.runDuty("snapshot-locks", locks::run);
-    jobs.runDuty("journals", () -> journals.run(topology));
-    jobs.runDuty("housekeeping", () -> housekeeping.run(topology, liveness.snapshot()));
-    jobs.runDuty("drains", () -> lifecycle.run(topology));
-    jobs.runDuty("digest-audit", () -> digestAudit.run(topology));
-    jobs.runDuty("healing", Job.measured(() -> healing.run(topology), this::healingProgress));
-    jobs.runDuty(
-        "deletion",
-        Job.measured(
-            () -> deleter.run(topology),
-            () -> List.of(new JobStatus.Count("chunks_left", topology.cluster().deletions()))));
-  }
-
-  private List<JobStatus.Count> healingProgress() {
-    ClusterStatus.Rebuild rebuild = healing.status(0);
-    return List.of(
-        new JobStatus.Count("blocks_done", rebuild.doneBlocks()),
-        new JobStatus.Count("blocks_left", rebuild.pendingBlocks()));
-  }
-
-  private boolean isShortOfSpace(Topology topology) {
-    return new SpacePressure(topology, liveness).isShort();
-  }
-
-  /** Extends leases and heartbeat deadlines by the time for which this process was paused. */
-  private void compensateForPause() {
-    long pausedNs = pauseDetector.takePausedNs();
-    if (pausedNs > 0) {
-      LOG.warn("The leader stood still for {} ms", pausedNs / 1_000_000);
-      leases.paused(pausedNs);
-      liveness.paused(pausedNs);
-    }
-  }
-
-  /** Processes a chunk server's heartbeat and returns its tasks, keys and other instructions. */
-  public MasterReply.Orders heartbeat(Heartbeat h) throws AshlarException {
-    rollback.inspect(h);
-    // First, so that the clock of a server is known once it is no longer awaited.
-    clusterClock.record("chunk server " + h.server(), h.host(), h.clockMs());
-    Topology topology = metadata.topology();
-    liveness.topology(topology);
-    LivenessTracker.HeartbeatResult heard =
-        liveness.recordHeartbeat(admission.withAbsentDisks(h, topology));
-    stopped.recordHeartbeat(h.server());
-
-    if (heard.restarted()) {
-      dispatcher.restarted(h.server());
-    }
-    if (!DiskAdmission.isFormatting(h, topology)) {
-      heard.commands().stream().filter(topology.lifecycle()::admits).forEach(this::proposeOnce);
-    }
-    content.heard(h);
-    reports.invalidateVerifications(h.bad());
-    h.results().forEach(dispatcher::result);
-    dispatcher.failUnlisted(h.server(), h.beat(), h.tasks());
-    healing.onHeartbeat(h);
-    reports.recordBadBlocks(h.server(), h.bad());
-    return new MasterReply.Orders(
-            topology.cluster().cluster(),
-            tokenIssuer.keys(),
-            rollback.permitted(dispatcher.take(h.server(), h.freeSlots(), h.beat())),
-            liveness.requestDigests(h.server()),
-            masters,
-            wallMs.getAsLong())
-        .withStamp(rollback.stamp())
-        .withProbes(liveness.probes(h.server(), h.probed()))
-        .withScrubRequest(scrubs.requestFor(h))
-        .withHeld(admission.review(h, topology));
-  }
-
-  private List<String> masters() {
-    List<String> members = metadata.replicator().members().stream().map(Member::name).toList();
-    return metadata.read(txn ->
-        Roster.all(txn).stream()
-            .filter(m -> members.contains(m.name()))
-            .map(Roster.MasterRow::clientAddress)
-            .toList());
-  }
-
-  /** Proposes a command unless it was just proposed. Heartbeats repeat it until it is applied. */
-  private void proposeOnce(LogCommand c) {
-    long now = clock.getAsLong();
-    synchronized (proposed) {
-      proposed.values().removeIf(at -> now - at >= PROPOSAL_DEDUP_NS);
-      if (proposed.putIfAbsent(c, now) != null) {
-        return;
-      }
-    }
-    var _ = metadata.propose(c).whenComplete((reply, failure) -> metadata.invalidateTopology());
-  }
-
   public Allocator allocator() {
     return allocator;
-  }
-
-  /** Has a block verified that a reader reported as bad. */
-  public void reportBad(MasterRequest.ReportBad r) {
-    reports.verify(r.disk(), List.of(r.block()));
   }
 
   public ClusterView view() {

@@ -84,7 +84,7 @@ public final class LeadershipMonitor implements AutoCloseable {
                 || runRequested && now - next >= MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS)) {
           next = now + DUTY_INTERVAL_NS;
           runRequested = false;
-          l.run();
+          l.duties().run();
         }
       } catch (InterruptedException e) {
         return;

@@ -158,7 +158,7 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
       case MasterRequest.Administer a -> administer(r, a, node);
-      case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeat(h));
+      case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
           pooled(r, () -> new JobService(node.metadata(), leader).report(job));
@@ -171,7 +171,7 @@ final class MasterRequestHandler implements RpcHandler {
               r,
               () -> {
                 if (Authorizer.mayReport(r, b, leader)) {
-                  leader.reportBad(b);
+                  leader.reports().verify(b.disk(), List.of(b.block()));
                 }
                 return new MasterReply.Done();
               });

@@ -1,0 +1,114 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.health.JobBoard;
+import dev.ashlar.master.leader.blocks.BlockDeleter;
+import dev.ashlar.master.leader.blocks.DigestAudit;
+import dev.ashlar.master.leader.blocks.TaskDispatcher;
+import dev.ashlar.master.leader.content.ContentMaintenance;
+import dev.ashlar.master.leader.content.TokenIssuer;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.SpacePressure;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.raft.Replicator.Member;
+import dev.ashlar.master.state.Roster;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.JobStatus;
+import java.util.List;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The periodic work of a leader. Only the duty thread may run it.
+ *
+ * @param askClocks asks the other masters, by their client addresses, for their time
+ */
+record LeaderDuties(
+    Leader leader,
+    Metadata metadata,
+    PauseDetector pauseDetector,
+    TokenIssuer tokenIssuer,
+    TaskDispatcher dispatcher,
+    Housekeeping housekeeping,
+    Consumer<List<String>> askClocks,
+    ContentMaintenance contentMaintenance,
+    DigestAudit digestAudit,
+    BlockDeleter deleter) {
+  private static final Logger LOG = LoggerFactory.getLogger(LeaderDuties.class);
+
+  /** Runs each periodic duty once. */
+  void run() {
+    Topology topology = metadata.reload();
+    leader.liveness().topology(topology);
+    List<String> masters = masters();
+    leader.heartbeats().masters(masters);
+    tokenIssuer.update(topology, metadata.world().nanoTime());
+    compensateForPause();
+    JobBoard jobs = leader.jobs();
+    jobs.runDuty("clock", leader.clock()::run);
+    jobs.runDuty("master-clocks", () -> askClocks.accept(masters));
+    jobs.runDuty("event-log", () -> leader.health().run(topology));
+    jobs.runDuty(
+        "traffic",
+        () -> leader.health().sampleTraffic(() -> leader.healing().status(0).bytesPerSecond()));
+    jobs.runDuty("task-expiry", dispatcher::expire);
+    jobs.runDuty(
+        "silent-servers", () -> dispatcher.failUnlessLive(leader.liveness().freeSlots().keySet()));
+    jobs.runDuty("history", leader.rollback()::run);
+    jobs.runDuty("recovery-notes", () -> leader.notes().run(topology));
+
+    jobs.runDuty("extents", () -> contentMaintenance.run(!leader.rollback().held()));
+    if (leader.rollback().held()) {
+      jobs.runDuty("redundancy-survey", () -> leader.healing().survey(topology));
+      return; // the remaining duties move or delete data
+    }
+    jobs.runDuty("large-commands", metadata.continuations()::run);
+    jobs.runDuty(
+        "leases",
+        () -> leader.leases().run(() -> isShortOfSpace(topology), leader.clock().trustedMs()));
+    jobs.runDuty("backup-pins", () -> leader.backups().run(() -> isShortOfSpace(topology)));
+    jobs.runDuty("snapshot-locks", leader.locks()::run);
+    jobs.runDuty("journals", () -> leader.journals().run(topology));
+    jobs.runDuty("housekeeping", () -> housekeeping.run(topology, leader.liveness().snapshot()));
+    jobs.runDuty("drains", () -> leader.lifecycle().run(topology));
+    jobs.runDuty("digest-audit", () -> digestAudit.run(topology));
+    jobs.runDuty(
+        "healing", Job.measured(() -> leader.healing().run(topology), this::healingProgress));
+    jobs.runDuty(
+        "deletion",
+        Job.measured(
+            () -> deleter.run(topology),
+            () -> List.of(new JobStatus.Count("chunks_left", topology.cluster().deletions()))));
+  }
+
+  private List<JobStatus.Count> healingProgress() {
+    ClusterStatus.Rebuild rebuild = leader.healing().status(0);
+    return List.of(
+        new JobStatus.Count("blocks_done", rebuild.doneBlocks()),
+        new JobStatus.Count("blocks_left", rebuild.pendingBlocks()));
+  }
+
+  private boolean isShortOfSpace(Topology topology) {
+    return new SpacePressure(topology, leader.liveness()).isShort();
+  }
+
+  /** Extends leases and heartbeat deadlines by the time for which this process was paused. */
+  private void compensateForPause() {
+    long pausedNs = pauseDetector.takePausedNs();
+    if (pausedNs > 0) {
+      LOG.warn("The leader stood still for {} ms", pausedNs / 1_000_000);
+      leader.leases().paused(pausedNs);
+      leader.liveness().paused(pausedNs);
+    }
+  }
+
+  private List<String> masters() {
+    List<String> members = metadata.replicator().members().stream().map(Member::name).toList();
+    return metadata.read(txn ->
+        Roster.all(txn).stream()
+            .filter(m -> members.contains(m.name()))
+            .map(Roster.MasterRow::clientAddress)
+            .toList());
+  }
+}
