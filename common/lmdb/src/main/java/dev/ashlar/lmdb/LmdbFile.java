@@ -1,6 +1,9 @@
 package dev.ashlar.lmdb;
 
+import java.io.Closeable;
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -9,36 +12,73 @@ import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks a closed LMDB data file for damage without using LMDB. LMDB pages have no checksums, so a
- * flipped bit can hide keys from lookups, and a corrupt page number crashes the process. Every
- * reachable page is visited once to verify that page numbers, offsets and lengths lie within the
- * file, that keys ascend within the bounds of their parent page, that entry counts match the roots,
- * and that free pages are unused. The caller validates the values.
+ * Reads and checks the pages of an LMDB data file without using LMDB. LMDB pages have no checksums,
+ * so a flipped bit can hide keys from lookups, and a corrupt page number crashes the process. This
+ * class verifies that page numbers, offsets and lengths lie within the file, that keys ascend
+ * within the bounds of their parent page, that entry counts match the roots, and that no page is
+ * both used and free. The caller validates the values.
  *
- * <p>Memory is bounded by one page, one value and one bit per page of the file. Not thread-safe.
+ * <p>It sees the version that was the newest when it was opened, whose pages must not be reused
+ * meanwhile. Memory is bounded by one page per level, one value and one bit per page of the file.
+ * Not thread-safe.
  */
-public final class LmdbFile implements AutoCloseable {
-  private static final int META_MAGIC = 0xBEEFC0DE;
+public final class LmdbFile implements Closeable {
+  // The header of a page. The offsets of its nodes follow it, and the nodes fill the page from the
+  // end.
+  private static final int PAGE_NUMBER = 0;
+  private static final int PAGE_KIND = 10;
+  private static final int FREE_SPACE_START = 12;
+  private static final int FREE_SPACE_END = 14;
+  private static final int OVERFLOW_PAGES = 12;
   private static final int HEADER = 16;
-  private static final int NODE = 8;
+
+  // The kinds of page.
   private static final int BRANCH = 1;
   private static final int LEAF = 2;
   private static final int OVERFLOW = 4;
   private static final int META = 8;
+
+  // A node starts with the length of its value. In a branch, that and the flags are a page number.
+  private static final int NODE_FLAGS = 4;
+  private static final int NODE_KEY_BYTES = 6;
+  private static final int NODE = 8;
+
+  // The flags of a node: its value is on overflow pages, or describes a table.
   private static final int BIG_DATA = 1;
   private static final int SUB_DATA = 2;
+
+  // The description of a tree, and its flag for keys that are little-endian numbers.
+  private static final int TREE_FLAGS = 4;
+  private static final int TREE_DEPTH = 6;
+  private static final int TREE_ENTRIES = 32;
+  private static final int TREE_ROOT = 40;
+  private static final int TREE_BYTES = 48;
   private static final int INTEGER_KEY = 8;
-  private static final int DB_BYTES = 48;
+
+  // Each of the two meta pages. The tree of free pages starts with the page size.
+  private static final int META_MAGIC = 0xBEEFC0DE;
+  private static final int FORMAT_VERSION = HEADER + 4;
+  private static final int FREE_TREE = HEADER + 24;
+  private static final int MAIN_TREE = FREE_TREE + TREE_BYTES;
+  private static final int LAST_PAGE = MAIN_TREE + TREE_BYTES;
+  private static final int TXN_ID = LAST_PAGE + 8;
+
   private static final int MAX_DEPTH = 32;
-  private static final long NO_PAGE = -1;
   private static final int MIN_PAGE = 512;
   private static final int MAX_PAGE = 64 << 10;
+
+  /**
+   * Slack for pages that a transaction allocated and freed again: they are counted but may never be
+   * written.
+   */
+  private static final long UNWRITTEN = 1 << 16;
 
   /** The file is not a valid LMDB file. The message describes the damage and its location. */
   public static final class Damaged extends IOException {
@@ -55,337 +95,324 @@ public final class LmdbFile implements AutoCloseable {
     void entry(String table, byte[] key, byte[] value) throws IOException;
   }
 
-  /** The root record of a B-tree. */
-  private record Tree(int flags, int depth, long entries, long root) {
-    static Tree at(ByteBuffer b, int p) {
+  /** The description of a B-tree. */
+  public record Tree(String name, int flags, int depth, long entries, long root) {
+    static Tree at(String name, ByteBuffer b, int p) {
       return new Tree(
-          b.getShort(p + 4) & 0xFFFF,
-          b.getShort(p + 6) & 0xFFFF,
-          b.getLong(p + 32),
-          b.getLong(p + 40));
+          name,
+          b.getChar(p + TREE_FLAGS),
+          b.getChar(p + TREE_DEPTH),
+          b.getLong(p + TREE_ENTRIES),
+          b.getLong(p + TREE_ROOT));
     }
   }
 
-  @FunctionalInterface
-  private interface Leaf {
-    void entry(byte[] key, byte[] value, boolean table) throws IOException;
-  }
+  /**
+   * A page as its parent describes it.
+   *
+   * @param height 0 for a leaf
+   * @param from the inclusive lower bound of its keys, null for none
+   * @param to their exclusive upper bound, null for none
+   */
+  public record Page(
+      Tree tree, long number, int height, byte @Nullable [] from, byte @Nullable [] to) {}
+
+  private final Path path;
+
+  /** Not a channel, which the interrupt of one reader would close for all. */
+  private final RandomAccessFile file;
+
+  /** Empty if the file is not mapped; pages are then read one by one. */
+  private MemorySegment mapped = MemorySegment.NULL;
 
   /**
-   * Slack for pages that a transaction allocated and freed again: they are counted but may never be
-   * written.
+   * The pages that are free or have been walked. A damaged pointer to one would find valid
+   * checksums.
    */
-  private static final long UNWRITTEN = 1 << 16;
-
-  private final Path file;
-  private final FileChannel channel;
-  private final BitSet seen = new BitSet();
-  private final Arena arena = Arena.ofConfined();
-
-  /** Empty if the file could not be mapped; pages are then read one by one. */
-  private MemorySegment mapped = MemorySegment.NULL;
+  private final BitSet taken = new BitSet();
 
   private int pageBytes;
   private long pages;
   private long lastPage;
+  private long entries;
+  private @Nullable Tree main;
 
-  private LmdbFile(Path file) throws IOException {
-    this.file = file;
-    channel = FileChannel.open(file, StandardOpenOption.READ);
+  /** Checks nothing until {@link #tables} is called. */
+  public LmdbFile(Path path) throws IOException {
+    this.path = path;
+    file = new RandomAccessFile(path.toFile(), "r");
   }
 
   /**
-   * Visits every entry of a file that is not open for writing.
+   * Visits every entry of a file.
    *
    * @throws Damaged if the file is invalid, or if the visitor rejects an entry
    */
-  public static void check(Path file, Visitor visitor) throws IOException {
-    try (LmdbFile open = new LmdbFile(file)) {
-      open.map();
-      open.check(visitor);
+  public static void check(Path path, Visitor visitor) throws IOException {
+    try (LmdbFile open = new LmdbFile(path);
+        Arena arena = Arena.ofConfined()) {
+      open.map(arena);
+      for (Tree table : open.tables()) {
+        open.walk(table, visitor);
+      }
     } catch (InternalError e) {
-      throw new IOException("A page of " + file + " cannot be read", e); // SIGBUS in the mapping
+      throw new IOException("A page of " + path + " cannot be read", e); // SIGBUS in the mapping
     }
   }
 
-  private void map() {
+  private void map(Arena arena) {
     try {
-      mapped = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena);
+      mapped = file.getChannel().map(FileChannel.MapMode.READ_ONLY, 0, file.length(), arena);
     } catch (IOException e) {
       // An address space limit does not mean that the file is damaged.
     }
   }
 
-  private void check(Visitor visitor) throws IOException {
+  /**
+   * Checks the pages that LMDB needs to open the file and to allocate pages, and returns the named
+   * tables. Call it first, and once.
+   */
+  public List<Tree> tables() throws IOException {
     ByteBuffer meta = newestMeta();
-    lastPage = meta.getLong(HEADER + 24 + 2 * DB_BYTES);
+    lastPage = meta.getLong(LAST_PAGE);
     if (lastPage > 2 * pages + UNWRITTEN) {
-      throw new Damaged(file + " counts " + lastPage + " pages, but has " + pages);
+      throw new Damaged(path + " counts " + lastPage + " pages, but has " + pages);
     }
-    Tree free = Tree.at(meta, HEADER + 24);
-    Tree main = Tree.at(meta, HEADER + 24 + DB_BYTES);
-    seen.set(0, 2);
+    Tree free = Tree.at("free pages", meta, FREE_TREE);
+    walk(
+        new Tree(free.name, INTEGER_KEY, free.depth, free.entries, free.root),
+        (_, _, list) -> takeFree(list));
+    List<Tree> tables = new ArrayList<>();
+    main = Tree.at("tables", meta, MAIN_TREE);
     walk(
         main,
-        (key, value, table) -> {
-          if (!table || value.length != DB_BYTES) {
-            throw new Damaged("an ordinary entry appears among the tables of " + file);
-          }
-          String name = new String(key, StandardCharsets.UTF_8);
-          walk(
-              Tree.at(littleEndian(value), 0),
-              (k, v, nested) -> {
-                if (nested) {
-                  throw new Damaged("a table lies among the entries of " + name + " in " + file);
-                }
-                visitor.entry(name, k, v);
-              });
-        });
-    walk(new Tree(INTEGER_KEY, free.depth, free.entries, free.root), this::freed);
+        (_, name, tree) ->
+            tables.add(Tree.at(new String(name, StandardCharsets.UTF_8), littleEndian(tree), 0)));
+    return tables;
   }
 
-  /** A list of free pages: a count, then page numbers. None of them may be in use. */
-  private void freed(byte[] key, byte[] value, boolean table) throws IOException {
+  /** A list of free pages is a count, then page numbers. */
+  private void takeFree(byte[] value) throws IOException {
     ByteBuffer list = littleEndian(value);
-    if (table || value.length < 8 || list.getLong(0) != value.length / 8 - 1) {
-      throw new Damaged("a list of free pages of " + file + " does not fit its length");
+    if (value.length < 8 || list.getLong(0) != value.length / 8 - 1) {
+      throw new Damaged("a list of free pages of " + path + " does not fit its length");
     }
-    for (int p = 8; p + 8 <= value.length; p += 8) {
-      long page = list.getLong(p);
-      if (page < 2 || page > lastPage || page >= Integer.MAX_VALUE || seen.get((int) page)) {
-        throw new Damaged("page " + page + " of " + file + " counts as free, but cannot be");
+    for (int at = 8; at + 8 <= value.length; at += 8) {
+      long page = list.getLong(at);
+      if (page < 2 || page > lastPage || page >= Integer.MAX_VALUE || taken.get((int) page)) {
+        throw new Damaged("the free list of " + path + " has the invalid or repeated page " + page);
       }
-      seen.set((int) page);
+      taken.set((int) page);
     }
   }
 
   private ByteBuffer newestMeta() throws IOException {
     ByteBuffer first = read(0, MIN_PAGE);
-    pageBytes = first.getInt(HEADER + 24);
+    pageBytes = first.getInt(FREE_TREE);
     if (pageBytes < MIN_PAGE || pageBytes > MAX_PAGE || Integer.bitCount(pageBytes) != 1) {
-      throw new Damaged("the first page of " + file + " is damaged");
+      throw damaged(0);
     }
-    pages = channel.size() / pageBytes;
+    pages = file.length() / pageBytes;
     if (pages < 2 || pages > Integer.MAX_VALUE) {
-      throw new Damaged(file + " has " + channel.size() + " bytes, which cannot be");
+      throw new Damaged(path + " has the impossible size of " + file.length() + " bytes");
     }
     ByteBuffer second = read(pageBytes, MIN_PAGE);
-    requireMeta(first, 0);
-    requireMeta(second, 1);
-    int txnAt = HEADER + 24 + 2 * DB_BYTES + 8;
-    long firstTxn = first.getLong(txnAt);
-    long secondTxn = second.getLong(txnAt);
-    if (firstTxn != secondTxn && Math.abs(firstTxn - secondTxn) > 1
-        || firstTxn < 0
-        || secondTxn < 0) {
-      throw new Damaged("the first pages of " + file + " do not belong together");
+    long firstTxn = transaction(first, 0);
+    long secondTxn = transaction(second, 1);
+    if (firstTxn < 0 || secondTxn < 0 || Math.abs(firstTxn - secondTxn) > 1) {
+      throw new Damaged("the first pages of " + path + " do not belong together");
     }
     return secondTxn > firstTxn ? second : first;
   }
 
-  private void requireMeta(ByteBuffer meta, int number) throws IOException {
-    if ((meta.getShort(10) & META) == 0
-        || meta.getLong(0) != number
+  /** Checks a meta page, and returns the id of the transaction that wrote it. */
+  private long transaction(ByteBuffer meta, int number) throws IOException {
+    if ((meta.getShort(PAGE_KIND) & META) == 0
+        || meta.getLong(PAGE_NUMBER) != number
         || meta.getInt(HEADER) != META_MAGIC
-        || meta.getInt(HEADER + 4) != 1
-        || meta.getInt(HEADER + 24) != pageBytes
-        || meta.getLong(HEADER + 24 + 2 * DB_BYTES) < 1) {
-      throw new Damaged("page " + number + " of " + file + " is damaged");
+        || meta.getInt(FORMAT_VERSION) != 1
+        || meta.getInt(FREE_TREE) != pageBytes
+        || meta.getLong(LAST_PAGE) < 1) {
+      throw damaged(number);
     }
+    return meta.getLong(TXN_ID);
   }
 
-  private void walk(Tree tree, Leaf leaf) throws IOException {
-    if (tree.root == NO_PAGE) {
-      if (tree.entries != 0 || tree.depth != 0) {
-        throw new Damaged("an empty table of " + file + " counts entries");
-      }
-      return;
+  /** Returns the root of a tree, or null if the tree is empty. */
+  public @Nullable Page root(Tree tree) throws Damaged {
+    if (tree.root == -1 && tree.depth == 0 && tree.entries == 0) {
+      return null;
     }
     if (tree.depth < 1 || tree.depth > MAX_DEPTH) {
-      throw new Damaged("a table of " + file + " is " + tree.depth + " pages deep");
+      throw new Damaged("a table of " + path + " is " + tree.depth + " pages deep");
     }
-    Walk walk = new Walk(tree, leaf);
-    walk.page(tree.root, 1, null, null);
-    if (walk.entries != tree.entries) {
+    return new Page(tree, tree.root, tree.depth - 1, null, null);
+  }
+
+  /** Visits all entries of a tree in key order. None of its pages may be read again. */
+  public void walk(Tree tree, Visitor visitor) throws IOException {
+    entries = 0;
+    Page root = root(tree);
+    if (root != null) {
+      walk(root, visitor);
+    }
+    if (entries != tree.entries) {
       throw new Damaged(
-          "a table of " + file + " has " + walk.entries + " entries instead of " + tree.entries);
+          "a table of " + path + " has " + entries + " entries instead of " + tree.entries);
     }
   }
 
-  /** Traverses one tree in key order. */
-  private final class Walk {
-    private final Tree tree;
-    private final Leaf leaf;
-    private long entries;
-    private byte @Nullable [] last;
-
-    Walk(Tree tree, Leaf leaf) {
-      this.tree = tree;
-      this.leaf = leaf;
+  private void walk(Page page, Visitor visitor) throws IOException {
+    for (Page child : read(page, true, visitor)) {
+      walk(child, visitor);
     }
-
-    /**
-     * @param from the inclusive lower bound of the page's keys, null for none
-     * @param to their exclusive upper bound, null for none
-     */
-    void page(long number, int depth, byte @Nullable [] from, byte @Nullable [] to)
-        throws IOException {
-      ByteBuffer page = use(number, 1);
-      int flags = page.getShort(10) & 0xFFFF;
-      boolean leaves = depth == tree.depth;
-      int lower = page.getShort(12) & 0xFFFF;
-      int upper = page.getShort(14) & 0xFFFF;
-      int count = (lower - HEADER) / 2;
-      if ((flags & (BRANCH | LEAF | OVERFLOW | META)) != (leaves ? LEAF : BRANCH)
-          || page.getLong(0) != number
-          || lower < HEADER
-          || lower % 2 != 0
-          || upper < lower
-          || upper > pageBytes
-          || count < (leaves ? 1 : 2)) {
-        throw bad(number);
-      }
-      for (int i = 0; i < count; i++) {
-        int node = page.getShort(HEADER + 2 * i) & 0xFFFF;
-        if (node < upper || node + NODE > pageBytes) {
-          throw bad(number);
-        }
-        byte[] key = key(page, number, node);
-        if (leaves) {
-          entry(page, number, node, key, from, to);
-        } else {
-          byte[] low = i == 0 ? from : key;
-          byte[] high = i + 1 == count ? to : key(page, number, next(page, number, i));
-          if (low != null && high != null && compare(low, high) >= 0) {
-            throw bad(number);
-          }
-          long child =
-              page.getShort(node) & 0xFFFFL
-                  | (page.getShort(node + 2) & 0xFFFFL) << 16
-                  | (page.getShort(node + 4) & 0xFFFFL) << 32;
-          page(child, depth + 1, low, high);
-        }
-      }
-    }
-
-    private int next(ByteBuffer page, long number, int i) throws IOException {
-      int node = page.getShort(HEADER + 2 * i + 2) & 0xFFFF;
-      if (node + NODE > pageBytes) {
-        throw bad(number);
-      }
-      return node;
-    }
-
-    private byte[] key(ByteBuffer page, long number, int node) throws IOException {
-      int length = page.getShort(node + 6) & 0xFFFF;
-      if (node + NODE + length > pageBytes) {
-        throw bad(number);
-      }
-      byte[] key = new byte[length];
-      page.get(node + NODE, key);
-      return key;
-    }
-
-    private void entry(
-        ByteBuffer page,
-        long number,
-        int node,
-        byte[] key,
-        byte @Nullable [] from,
-        byte @Nullable [] to)
-        throws IOException {
-      byte[] before = last;
-      if (before != null && compare(before, key) >= 0
-          || from != null && compare(from, key) > 0
-          || to != null && compare(key, to) >= 0) {
-        throw bad(number);
-      }
-      last = key;
-      entries++;
-      int flags = page.getShort(node + 4) & 0xFFFF;
-      long length = page.getShort(node) & 0xFFFFL | (page.getShort(node + 2) & 0xFFFFL) << 16;
-      int data = node + NODE + key.length;
-      if ((flags & ~(BIG_DATA | SUB_DATA)) != 0
-          || data + ((flags & BIG_DATA) != 0 ? 8 : length) > pageBytes) {
-        throw bad(number);
-      }
-      byte[] value;
-      if ((flags & BIG_DATA) != 0) {
-        value = overflow(page.getLong(data), length);
-      } else {
-        value = new byte[(int) length];
-        page.get(data, value);
-      }
-      leaf.entry(key, value, (flags & SUB_DATA) != 0);
-    }
-
-    private int compare(byte[] a, byte[] b) {
-      if ((tree.flags & INTEGER_KEY) != 0 && a.length == 8 && b.length == 8) {
-        return Long.compareUnsigned(littleEndian(a).getLong(0), littleEndian(b).getLong(0));
-      }
-      return Arrays.compareUnsigned(a, b);
-    }
-  }
-
-  private byte[] overflow(long number, long length) throws IOException {
-    long count = (HEADER + length + pageBytes - 1) / pageBytes;
-    ByteBuffer head = use(number, count);
-    if (length > Integer.MAX_VALUE - HEADER
-        || (head.getShort(10) & OVERFLOW) == 0
-        || head.getLong(0) != number
-        || (head.getInt(12) & 0xFFFFFFFFL) < count) {
-      throw bad(number);
-    }
-    byte[] value = new byte[(int) length];
-    read(number * pageBytes + HEADER, value.length).get(value);
-    return value;
   }
 
   /**
-   * Marks a run of pages as visited and returns the first. They must exist and must not have been
-   * visited before.
+   * Checks a single page. It visits the entries of a leaf, and returns the children of a branch.
+   * Without a count of all entries, a lost one shows only in that the nodes do not fill the page.
    */
-  private ByteBuffer use(long number, long count) throws IOException {
-    if (number < 2 || number > pages - count || number > lastPage - count + 1) {
-      throw new Damaged(
-          "page " + number + " of " + file + " is referred to, but lies outside of the file");
-    }
-    int from = (int) number;
-    int to = (int) (number + count);
-    for (int page = from; page < to; page++) {
-      if (seen.get(page)) {
-        throw new Damaged("page " + page + " of " + file + " is used twice");
-      }
-    }
-    seen.set(from, to);
-    return read(number * pageBytes, pageBytes);
+  public List<Page> probe(Page page, Visitor visitor) throws IOException {
+    return read(page, false, visitor);
   }
 
-  private Damaged bad(long number) {
-    return new Damaged("page " + number + " of " + file + " is damaged");
+  private List<Page> read(Page page, boolean walking, Visitor visitor) throws IOException {
+    boolean leaf = page.height == 0;
+    ByteBuffer bytes = firstOf(page.number, 1, leaf ? LEAF : BRANCH, walking);
+    int lower = bytes.getChar(FREE_SPACE_START);
+    int upper = bytes.getChar(FREE_SPACE_END);
+    int count = (lower - HEADER) / 2;
+    if (lower % 2 != 0 || upper < lower || upper > pageBytes || count < (leaf ? 1 : 2)) {
+      throw damaged(page.number);
+    }
+    List<Page> children = new ArrayList<>();
+    long child = 0;
+    byte[] previous = null;
+    long filled = 0;
+    for (int i = 0; i < count; i++) {
+      int node = bytes.getChar(HEADER + 2 * i);
+      if (node < upper || node + NODE > pageBytes) {
+        throw damaged(page.number);
+      }
+      long length = Integer.toUnsignedLong(bytes.getInt(node));
+      int flags = bytes.getChar(node + NODE_FLAGS);
+      int data = node + NODE + bytes.getChar(node + NODE_KEY_BYTES);
+      long end = data + (!leaf ? 0 : (flags & BIG_DATA) != 0 ? 8 : length);
+      if (end > pageBytes || (leaf && !isValidEntry(page.tree, flags, length))) {
+        throw damaged(page.number);
+      }
+      filled += (end - node + 1) & ~1;
+      byte[] key = range(bytes, node + NODE, data);
+      if ((leaf || i > 0) && !isInOrder(page, previous, key)) { // a branch ignores its first key
+        throw damaged(page.number);
+      }
+      if (leaf) {
+        byte[] value =
+            (flags & BIG_DATA) != 0
+                ? overflow(bytes.getLong(data), length, walking)
+                : range(bytes, data, (int) end);
+        entries++;
+        visitor.entry(page.tree.name, key, value);
+      } else if (i > 0) {
+        children.add(
+            new Page(page.tree, child, page.height - 1, i == 1 ? page.from : previous, key));
+      }
+      previous = leaf || i > 0 ? key : null;
+      child = length | (long) flags << 32;
+    }
+    if (!leaf) {
+      children.add(new Page(page.tree, child, page.height - 1, previous, page.to));
+    }
+    if (!walking && filled != pageBytes - upper) {
+      throw damaged(page.number);
+    }
+    return children;
+  }
+
+  /** The main tree has only tables, and no other has any. */
+  @SuppressWarnings("ReferenceEquality") // a table may have any name
+  private boolean isValidEntry(Tree tree, int flags, long length) {
+    return tree == main ? flags == SUB_DATA && length == TREE_BYTES : (flags & ~BIG_DATA) == 0;
+  }
+
+  private static boolean isInOrder(Page page, byte @Nullable [] previous, byte[] key) {
+    return (page.from == null || compare(page.tree, page.from, key) <= 0)
+        && (previous == null || compare(page.tree, previous, key) < 0)
+        && (page.to == null || compare(page.tree, key, page.to) < 0);
+  }
+
+  private static int compare(Tree tree, byte[] a, byte[] b) {
+    return (tree.flags & INTEGER_KEY) != 0 && a.length == 8 && b.length == 8
+        ? Long.compareUnsigned(littleEndian(a).getLong(0), littleEndian(b).getLong(0))
+        : Arrays.compareUnsigned(a, b);
+  }
+
+  private byte[] overflow(long number, long length, boolean walking) throws IOException {
+    long count = Math.ceilDiv(HEADER + length, pageBytes);
+    ByteBuffer head = firstOf(number, count, OVERFLOW, walking);
+    if (length > Integer.MAX_VALUE - HEADER || head.getInt(OVERFLOW_PAGES) < count) {
+      throw damaged(number);
+    }
+    return read(number * pageBytes + HEADER, (int) length).array();
+  }
+
+  /**
+   * Reads the first of a run of pages that are referred to, and so must exist, be in use and be of
+   * this kind.
+   */
+  private ByteBuffer firstOf(long number, long count, int kind, boolean walking)
+      throws IOException {
+    if (number < 2 || number > Math.min(pages, lastPage + 1) - count) {
+      throw new Damaged(
+          "page " + number + " of " + path + " is referred to, but lies outside of the file");
+    }
+    for (int page = (int) number; page < number + count; page++) {
+      if (taken.get(page)) {
+        throw new Damaged("page " + page + " of " + path + " is used twice, or is listed as free");
+      }
+      if (walking) {
+        taken.set(page);
+      }
+    }
+    ByteBuffer bytes = read(number * pageBytes, pageBytes);
+    int kinds = walking ? BRANCH | LEAF | OVERFLOW | META : 0xFFFF;
+    if (bytes.getLong(PAGE_NUMBER) != number || (bytes.getChar(PAGE_KIND) & kinds) != kind) {
+      throw damaged(number);
+    }
+    return bytes;
   }
 
   private ByteBuffer read(long at, int length) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
+    byte[] bytes = new byte[length];
     if (at + length <= mapped.byteSize()) {
-      MemorySegment.copy(mapped, ValueLayout.JAVA_BYTE, at, buffer.array(), 0, length);
-      return buffer;
-    }
-    while (buffer.hasRemaining()) {
-      if (channel.read(buffer, at + buffer.position()) < 0) {
-        throw new Damaged(file + " ends at " + channel.size() + ", in the middle of a page");
+      MemorySegment.copy(mapped, ValueLayout.JAVA_BYTE, at, bytes, 0, length);
+    } else {
+      try {
+        file.seek(at);
+        file.readFully(bytes);
+      } catch (EOFException e) {
+        throw new Damaged(path + " ends at " + file.length() + ", in the middle of a page");
       }
     }
-    return buffer.flip();
+    return littleEndian(bytes);
+  }
+
+  private static byte[] range(ByteBuffer bytes, int from, int to) {
+    byte[] range = new byte[to - from];
+    bytes.get(from, range);
+    return range;
   }
 
   private static ByteBuffer littleEndian(byte[] bytes) {
     return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 
+  private Damaged damaged(long number) {
+    return new Damaged("page " + number + " of " + path + " is damaged");
+  }
+
   @Override
   public void close() throws IOException {
-    arena.close();
-    channel.close();
+    file.close();
   }
 }
