@@ -42,9 +42,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <argLine/> <!-- must exist: surefire reads it late, JaCoCo may set it -->
-    <!-- Loading the Vector API on demand; foreign functions (Netty's cleaners, LMDB); lmdbjava reaches into java.nio buffers. bin/ashlar passes the same. -->
-    <jvm.flags>--add-exports=java.base/jdk.internal.module=ALL-UNNAMED --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.flags>
-    <!-- Tests are too short for most of C2's work to pay off. These are the flags of a master in JavaCommand, with an exception for the codec. -->
+    <jvm.flags>"@${maven.multiModuleProjectDirectory}/client/src/main/resources/dev/ashlar/cli/internal/process/required.flags"</jvm.flags>
+    <!-- Tests are too short for most of C2's work to pay off. These are the flags of a master in roles.flags, with an exception for the codec. -->
     <test.jit.flags>-XX:InlineSmallCode=1000 -XX:FreqInlineSize=100 -XX:-C1UpdateMethodData -XX:Tier3InvokeNotifyFreqLog=14 -XX:Tier3BackedgeNotifyFreqLog=17 -XX:Tier4InvocationThreshold=200000 -XX:Tier4MinInvocationThreshold=24000 -XX:Tier4CompileThreshold=600000 -XX:Tier4BackEdgeThreshold=2000000 -XX:CompileCommand=quiet -XX:CompileCommand=CompileThresholdScaling,dev.ashlar.erasure.*::*,0.02</test.jit.flags>
     <!-- Netty samples buffers and logs their leaks. The level paranoid takes a stack trace at every access. -->
     <leak.detection>simple</leak.detection>

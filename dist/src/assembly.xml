@@ -9,6 +9,10 @@
       <directory>${project.basedir}/..</directory><outputDirectory>.</outputDirectory><fileMode>0644</fileMode>
       <includes><include>README.md</include><include>LICENSE</include><include>docs/**</include><include>deploy/**</include></includes>
     </fileSet>
+    <fileSet>
+      <directory>${project.basedir}/../client/src/main/resources/dev/ashlar/cli/internal/process</directory>
+      <outputDirectory>lib</outputDirectory><fileMode>0644</fileMode><includes><include>*.flags</include></includes>
+    </fileSet>
   </fileSets>
   <files>
     <file><source>${project.basedir}/../interfaces/hadoop/target/ashlar-hadoop.jar</source><outputDirectory>lib/hadoop</outputDirectory><fileMode>0644</fileMode></file>

@@ -10,15 +10,9 @@ import java.util.List;
 
 /** Runs classes of this build in a process of its own. */
 public final class JavaProcess {
-  /** The JVM flags of the parent pom, which surefire passes to this JVM. */
-  private static final List<String> FLAGS =
-      List.of(
-          "--enable-native-access=ALL-UNNAMED",
-          "--sun-misc-unsafe-memory-access=allow",
-          "--add-opens=java.base/java.nio=ALL-UNNAMED",
-          "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
-          "-XX:+UseSerialGC",
-          "-Xmx256m");
+  private static final Path REQUIRED_FLAGS =
+      SourceTree.ROOT.resolve(
+          "client/src/main/resources/dev/ashlar/cli/internal/process/required.flags");
 
   private JavaProcess() {}
 
@@ -31,7 +25,7 @@ public final class JavaProcess {
   public static List<String> command(String main, String... flags) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(FLAGS);
+    Collections.addAll(command, "@" + REQUIRED_FLAGS, "-XX:+UseSerialGC", "-Xmx256m");
     Collections.addAll(command, flags);
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), main));
     return command;

@@ -8,52 +8,49 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The flags stand in three places that cannot share them; here they are held together. */
+/** The JVM flags that the start script and {@link JavaCommand} pass. */
 class JavaCommandTest {
   private static final Path ROOT = SourceTree.ROOT;
 
   @Test
-  void flagsMatchTheParentPom() throws IOException {
-    Matcher m =
-        Pattern.compile("<jvm.flags>(.*?)</jvm.flags>", Pattern.DOTALL)
-            .matcher(Files.readString(ROOT.resolve("pom.xml")));
-    assertTrue(m.find());
-    List<String> flags = new ArrayList<>(List.of(m.group(1).strip().split("\\s+", -1)));
-
-    assertEquals(flags, JavaCommand.FLAGS);
-  }
-
-  @Test
-  void flagsMatchTheStartScript() throws IOException {
+  void scriptChoosesFlagsForEveryCommand() throws IOException {
     String script = Files.readString(ROOT.resolve("bin/ashlar"));
-    for (String flag : JavaCommand.FLAGS) {
-      assertTrue(script.contains(flag), flag);
-    }
+    List<String> named =
+        Pattern.compile("(?m)^  (.*)\\) kind=")
+            .matcher(script)
+            .results()
+            .flatMap(line -> Stream.of(line.group(1).split(" \\| ")))
+            .toList();
+    List<String> commands =
+        Files.readAllLines(ROOT.resolve("docs/reference/COMMANDS.md")).stream()
+            .filter(line -> line.matches("## [a-z0-9-]+"))
+            .map(line -> line.substring(3))
+            .toList();
+    assertTrue(commands.contains("snapshot"));
+    assertEquals(List.of(), commands.stream().filter(command -> !named.contains(command)).toList());
   }
 
   /** The compiler says nothing if there is no such class, and a put takes a third more CPU. */
   @Test
-  void methodsNamedInTheStartScriptExist() throws Exception {
-    String script = Files.readString(ROOT.resolve("bin/ashlar"));
-    JavaCommand.LESS_INLINING.forEach(flag -> assertTrue(script.contains(flag), flag));
-    JavaCommand.LATE_C2.forEach(flag -> assertTrue(script.contains(flag), flag));
-    JavaCommand.GATEWAY.forEach(flag -> assertTrue(script.contains(flag), flag));
-    assertTrue(script.contains(JavaCommand.EARLY_KERNELS));
-    Matcher m = Pattern.compile("Scaling,([\\w.]+)\\*::").matcher(script);
+  void flagsNameTheLoopsOfTheCodec() throws Exception {
+    List<String> command =
+        JavaCommand.server(JavaCommand.Kind.SERVER, new JavaCommand.Memory(64, 8, 64), List.of());
+    Matcher m =
+        Pattern.compile("Scaling,(dev.ashlar.erasure.\\w+)\\*::").matcher(command.toString());
     assertTrue(m.find());
     assertTrue(Class.forName("dev.ashlar.erasure.RowLoops").getName().startsWith(m.group(1)));
   }
 
   /** Runs the script with a program in place of java that tells its arguments. */
   @Test
-  void serverAlwaysExitsWhenOutOfMemory(@TempDir Path dir) throws Exception {
+  void scriptMakesOnlyServersExitWhenOutOfMemory(@TempDir Path dir) throws Exception {
     Files.createDirectories(dir.resolve("bin"));
     Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"25\"\n");
     Files.writeString(dir.resolve("launcher.jar"), "");
