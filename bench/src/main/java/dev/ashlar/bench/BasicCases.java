@@ -3,7 +3,7 @@ package dev.ashlar.bench;
 import dev.ashlar.bench.BenchCluster.Timed;
 import dev.ashlar.bench.Parallel.Times;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
@@ -11,6 +11,7 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -67,21 +68,13 @@ final class BasicCases {
     }
   }
 
-  private AshlarFileSystem connect() throws IOException {
-    return AshlarFileSystem.connect(ClientConfig.of(cluster.address()), cluster.credentials());
-  }
-
-  private ResourceUsage clusterUsage() throws IOException {
-    return cluster.usage();
-  }
-
   private interface Work {
     void run(TransferMeter flow) throws IOException;
   }
 
   /** Reports the throughput and CPU cost of an in-process transfer. Latencies are per MiB. */
   private void measureTransfer(String name, Work work) throws IOException {
-    ResourceUsage servers = clusterUsage();
+    ResourceUsage servers = cluster.usage();
     ResourceUsage own = ResourceUsage.ofCurrentProcess();
     TransferMeter flow = new TransferMeter();
     work.run(flow);
@@ -92,7 +85,7 @@ final class BasicCases {
   }
 
   private void measureCommand(String name, String... arguments) throws IOException {
-    ResourceUsage servers = clusterUsage();
+    ResourceUsage servers = cluster.usage();
     Timed timed = cluster.run(arguments);
     out.accept(
         transferResult(name, settings.bytes(), timed.wallSeconds(), timed.cpuSeconds(), servers));
@@ -101,7 +94,7 @@ final class BasicCases {
   private Result transferResult(
       String name, long bytes, double seconds, double clientCpu, ResourceUsage before)
       throws IOException {
-    ResourceUsage servers = clusterUsage().since(before);
+    ResourceUsage servers = cluster.usage().since(before);
     double gib = bytes / GIB;
     return Result.of(name)
         .with("MB/s", bytes / 1e6 / seconds)
@@ -119,7 +112,7 @@ final class BasicCases {
     for (int i = 0; i < settings.repeat(); i++) {
       measureCommand("put by command", "put", source.toString(), "/big-" + i);
     }
-    try (AshlarFileSystem files = connect()) {
+    try (AshlarFileSystem files = cluster.connect()) {
       for (int i = 0; i <= settings.repeat(); i++) {
         String name = "warm-" + i;
         measureTransfer(
@@ -144,7 +137,7 @@ final class BasicCases {
   /** Stores the large file once, and returns its name in the root directory. */
   String ensureLargeFile() throws IOException {
     if (!hasLargeFile) { // a replaced file's deletion would distort the next measurement
-      try (AshlarFileSystem files = connect()) {
+      try (AshlarFileSystem files = cluster.connect()) {
         putOnce(files, "big", settings.bytes(), new TransferMeter());
       }
       hasLargeFile = true;
@@ -157,7 +150,7 @@ final class BasicCases {
     for (int i = 0; i < settings.repeat(); i++) {
       // Chunk servers cache a large file only on its second read, so each round needs a new one.
       String name = "big-" + i;
-      try (AshlarFileSystem files = connect()) {
+      try (AshlarFileSystem files = cluster.connect()) {
         putOnce(files, name, settings.bytes(), new TransferMeter());
       }
       dropCaches();
@@ -178,7 +171,7 @@ final class BasicCases {
   }
 
   private void getInProcess(String name, int repeat) throws IOException {
-    try (AshlarFileSystem files = connect()) {
+    try (AshlarFileSystem files = cluster.connect()) {
       for (int i = 0; i <= repeat; i++) {
         measureTransfer(
             name + (i == 0 ? ", cold" : ", warm"), flow -> getLarge(files, "/big", flow));
@@ -210,22 +203,16 @@ final class BasicCases {
   void small() throws IOException {
     byte[] content = new byte[SMALL_BYTES];
     new Random(7).nextBytes(content);
-    try (AshlarFileSystem files = connect()) {
+    try (AshlarFileSystem files = cluster.connect()) {
       for (int threads : List.of(settings.threads(), 1, settings.threads(), MANY_THREADS)) {
         String path = "/small-" + System.nanoTime();
         long dir = files.mkdirs(path, 0755).inode();
-        ResourceUsage before = clusterUsage();
-        ResourceUsage own = ResourceUsage.ofCurrentProcess();
-        Times puts =
-            Parallel.run(threads, settings.files(), i -> putSmall(files, dir, "f" + i, content));
-        smallReport("put 16 KiB, " + threads + " threads", puts, own, before);
+        String load = " 16 KiB, " + threads + " threads";
+        Parallel.Operation put = i -> putSmall(files, dir, "f" + i, content);
+        Parallel.Operation get = i -> getSmall(files, path + "/f" + i, content);
+        out.accept(cluster.measure("put" + load, "file", threads, settings.files(), put));
         for (int round = 0; round < 2; round++) {
-          ResourceUsage beforeGet = clusterUsage();
-          ResourceUsage ownGet = ResourceUsage.ofCurrentProcess();
-          Times gets =
-              Parallel.run(
-                  threads, settings.files(), i -> getSmall(files, path + "/f" + i, content));
-          smallReport("get 16 KiB, " + threads + " threads", gets, ownGet, beforeGet);
+          out.accept(cluster.measure("get" + load, "file", threads, settings.files(), get));
         }
       }
     }
@@ -242,7 +229,7 @@ final class BasicCases {
     }
     for (String command : List.of("put", "get", "rm")) {
       cluster.sync();
-      ResourceUsage servers = clusterUsage();
+      ResourceUsage servers = cluster.usage();
       Timed timed =
           switch (command) {
             case "put" -> cluster.run("put", "-r", tree.toString(), "/tree");
@@ -254,27 +241,10 @@ final class BasicCases {
               .with("per-s", files / timed.wallSeconds())
               .with("s", timed.wallSeconds());
       out.accept(
-          clusterUsage().since(servers).addPerOperation(rate, "file", files, timed.cpuSeconds()));
+          cluster.usage().since(servers).addPerOperation(rate, "file", files, timed.cpuSeconds()));
     }
     LocalFiles.delete(tree);
     LocalFiles.delete(Path.of(tree + "-got"));
-  }
-
-  private void smallReport(String name, Times times, ResourceUsage own, ResourceUsage servers)
-      throws IOException {
-    out.accept(perOperation(name, times, "file", own, servers));
-  }
-
-  private Result perOperation(
-      String name, Times times, String operation, ResourceUsage own, ResourceUsage servers)
-      throws IOException {
-    return clusterUsage()
-        .since(servers)
-        .addPerOperation(
-            times.into(Result.of(name)),
-            operation,
-            times.count(),
-            ResourceUsage.ofCurrentProcess().since(own));
   }
 
   static void putSmall(AshlarFileSystem files, long dir, String name, byte[] content)
@@ -283,6 +253,15 @@ final class BasicCases {
         files.stage(dir, name, StageOptions.DEFAULT.withExpectedSize(content.length))) {
       writer.write(ByteBuffer.wrap(content));
       writer.commit();
+    }
+  }
+
+  /** Commits a batch, and fails if any of its files is refused. */
+  static void commit(FileBatch batch) throws IOException {
+    for (MasterReply.PackedOutcome outcome : batch.commit()) {
+      if (outcome.refusal() != null) {
+        throw new IOException(outcome.refusal().detail());
+      }
     }
   }
 
@@ -298,7 +277,7 @@ final class BasicCases {
 
   void meta() throws IOException {
     int count = settings.files() * 5;
-    try (AshlarFileSystem files = connect()) {
+    try (AshlarFileSystem files = cluster.connect()) {
       long dir = files.mkdirs("/meta-" + System.nanoTime(), 0755).inode();
       out.accept(
           measureMetadata("create empty file", count, i -> files.mknod(dir, "c" + i, 0644, "")));
@@ -328,10 +307,7 @@ final class BasicCases {
 
   private Result measureMetadata(String name, int count, Parallel.Operation operation)
       throws IOException {
-    ResourceUsage servers = clusterUsage();
-    ResourceUsage own = ResourceUsage.ofCurrentProcess();
-    Times times = Parallel.run(settings.threads(), count, operation);
-    return perOperation(name, times, "op", own, servers);
+    return cluster.measure(name, "op", settings.threads(), count, operation);
   }
 
   /**
@@ -341,7 +317,7 @@ final class BasicCases {
   void degraded() throws IOException {
     ensureLargeFile();
     Policy policy = Policy.parse(settings.policy());
-    try (AshlarFileSystem files = connect()) {
+    try (AshlarFileSystem files = cluster.connect()) {
       Attr chunk =
           putOnce(
               files, "chunk", Math.min(settings.bytes(), policy.chunkBytes()), new TransferMeter());
@@ -383,11 +359,6 @@ final class BasicCases {
   }
 
   void memory() throws IOException {
-    ResourceUsage usage = clusterUsage();
-    out.accept(
-        Result.of("memory of all servers")
-            .with("rss-MiB", usage.residentBytes() / MIB)
-            .with("pss-MiB", usage.proportionalBytes() / MIB)
-            .with("processes", cluster.pids().size()));
+    out.accept(cluster.memory("memory of all servers").with("processes", cluster.pids().size()));
   }
 }

@@ -1,5 +1,7 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.MountEntry;
@@ -13,11 +15,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
 final class BenchCluster implements AutoCloseable {
   private static final long COMMAND_SECONDS = 300;
+  private static final double MIB = 1 << 20;
 
   /** The maximum number of ports that a cluster uses. */
   private static final int PORTS = 60;
@@ -82,9 +84,34 @@ final class BenchCluster implements AutoCloseable {
     run(command.toArray(String[]::new));
   }
 
-  /** The administrator's credentials; null for a plain cluster. */
-  @Nullable Credentials credentials() throws IOException {
-    return adminDirectory().isEmpty() ? null : Credentials.load(Path.of(adminDirectory()));
+  /** Connects as the administrator. */
+  AshlarFileSystem connect() throws IOException {
+    return AshlarFileSystem.connect(
+        ClientConfig.of(address),
+        adminDirectory().isEmpty() ? null : Credentials.load(Path.of(adminDirectory())));
+  }
+
+  /**
+   * Runs operations in this process, and returns their rate, their latency and the cost of each.
+   *
+   * @param unit names an operation in the figures
+   */
+  Result measure(String name, String unit, int threads, int count, Parallel.Operation operation)
+      throws IOException {
+    ResourceUsage servers = usage();
+    ResourceUsage own = ResourceUsage.ofCurrentProcess();
+    Result rate = Parallel.run(threads, count, operation).into(Result.of(name));
+    return usage()
+        .since(servers)
+        .addPerOperation(
+            rate, unit, count, ResourceUsage.ofCurrentProcess().since(own).cpuSeconds());
+  }
+
+  Result memory(String name) throws IOException {
+    ResourceUsage usage = usage();
+    return Result.of(name)
+        .with("rss-MiB", usage.residentBytes() / MIB)
+        .with("pss-MiB", usage.proportionalBytes() / MIB);
   }
 
   private String adminDirectory() {

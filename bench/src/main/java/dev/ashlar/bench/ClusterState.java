@@ -2,7 +2,6 @@ package dev.ashlar.bench;
 
 import dev.ashlar.cli.internal.process.NettyDefaults;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.volume.AttachedVolume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,7 +51,7 @@ public class ClusterState {
             Settings.ofCluster(
                 program, directory.resolve("cluster"), masters, servers, policy, port));
 
-    files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+    files = cluster.connect();
   }
 
   AshlarFileSystem files() {

@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -16,24 +15,14 @@ import java.util.function.Consumer;
  * Measures leader failover: the time from a SIGKILL of the leading master to the next acknowledged
  * change, while clients send changes continuously.
  */
-final class FailoverCase {
+record FailoverCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
   private static final long TIMEOUT_SECONDS = 30;
 
   /** The number of changes per client before the kill. */
   private static final int WARM_UP = 200;
 
-  private final Settings settings;
-  private final BenchCluster cluster;
-  private final Consumer<Result> out;
-
-  FailoverCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
-    this.settings = settings;
-    this.cluster = cluster;
-    this.out = out;
-  }
-
-  void run() throws IOException {
-    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+  void run() throws IOException, InterruptedException {
+    try (AshlarFileSystem files = cluster.connect()) {
       for (int i = 0; i < settings.repeat(); i++) {
         long dir = files.mkdirs("/failover-" + System.nanoTime(), 0755).inode();
         measureOnce(files, dir);
@@ -42,7 +31,7 @@ final class FailoverCase {
     }
   }
 
-  void measureOnce(AshlarFileSystem files, long dir) throws IOException {
+  void measureOnce(AshlarFileSystem files, long dir) throws IOException, InterruptedException {
     CountDownLatch warm = new CountDownLatch(settings.threads() * WARM_UP);
     CountDownLatch changed = new CountDownLatch(1);
     AtomicBoolean killed = new AtomicBoolean();
@@ -82,28 +71,15 @@ final class FailoverCase {
     } finally {
       changed.countDown();
       for (Thread client : clients) {
-        join(client);
+        client.join(TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
       }
     }
   }
 
-  private static void await(CountDownLatch latch, String timeoutMessage) throws IOException {
-    try {
-      if (!latch.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        throw new IOException(timeoutMessage + " within " + TIMEOUT_SECONDS + " s");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
-    }
-  }
-
-  private static void join(Thread client) throws IOException {
-    try {
-      client.join(TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
+  private static void await(CountDownLatch latch, String timeoutMessage)
+      throws IOException, InterruptedException {
+    if (!latch.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+      throw new IOException(timeoutMessage + " within " + TIMEOUT_SECONDS + " s");
     }
   }
 }

@@ -132,7 +132,7 @@ public final class Main {
   /**
    * @return exit code
    */
-  static int measure(String... arguments) throws IOException {
+  static int measure(String... arguments) throws IOException, InterruptedException {
     Settings settings;
     List<String> cases;
     boolean json;
@@ -252,14 +252,10 @@ public final class Main {
       boolean json,
       boolean fsck,
       S3Connection.@Nullable Endpoint peer)
-      throws IOException {
+      throws IOException, InterruptedException {
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     if (cases.contains(MetricsCase.NAME)) {
       new MetricsCase(settings).run(out);
-      return 0;
-    }
-    if (cases.contains(TlsCase.NAME)) {
-      TlsCase.run(settings, out);
       return 0;
     }
     if (cases.contains(ReencodeCase.NAME)) {
@@ -286,8 +282,11 @@ public final class Main {
     if (!cases.equals(List.of(VOLUME_JOBS))) {
       BasicCases.makeSource(source, settings.bytes());
     }
+    if (cases.contains(TlsCase.NAME)) {
+      TlsCase.run(settings, source, out);
+      return 0;
+    }
     try (BenchCluster cluster = BenchCluster.start(settings)) {
-
       BasicCases all = new BasicCases(settings, cluster, out, source);
       all.memory();
       for (String c : cases) {
@@ -316,8 +315,6 @@ public final class Main {
         }
       }
       all.memory();
-    } finally {
-      Files.deleteIfExists(source);
     }
     return 0;
   }

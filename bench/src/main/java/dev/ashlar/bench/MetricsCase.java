@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.net.URI;
@@ -47,7 +46,7 @@ final class MetricsCase {
   }
 
   /** Measures --repeat scrape intervals, after one that warms up. */
-  void run(Consumer<Result> out) throws IOException {
+  void run(Consumer<Result> out) throws IOException, InterruptedException {
     try (BenchCluster off = BenchCluster.withHttp(settings, settings.port(), "off");
         BenchCluster on =
             BenchCluster.withHttp(
@@ -55,16 +54,13 @@ final class MetricsCase {
       off.up();
       on.up();
       compare(off, on, out);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
     }
   }
 
   private void compare(BenchCluster off, BenchCluster on, Consumer<Result> out)
       throws IOException, InterruptedException {
-    try (AshlarFileSystem plain = AshlarFileSystem.connect(ClientConfig.of(off.address()));
-        AshlarFileSystem observed = AshlarFileSystem.connect(ClientConfig.of(on.address()));
+    try (AshlarFileSystem plain = off.connect();
+        AshlarFileSystem observed = on.connect();
         HttpClient http = HttpClient.newHttpClient()) {
       List<AshlarFileSystem> clients = List.of(plain, observed);
       takeTurn(clients);

@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.NodeType;
@@ -17,28 +16,21 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** Measures a FUSE mount with dd, fio and find. */
-final class MountCase {
+record MountCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
   private static final int SMALL_BYTES = 16 << 10;
   private static final int FILES_PER_DIRECTORY = 1000;
   private static final int TREE_THREADS = 128;
-  private final Settings settings;
-  private final BenchCluster cluster;
-  private final Consumer<Result> out;
-  private final Path root;
 
-  MountCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
-    this.settings = settings;
-    this.cluster = cluster;
-    this.out = out;
-    root = cluster.mountPoint();
+  private Path root() {
+    return cluster.mountPoint();
   }
 
-  void run(Path source) throws IOException {
-    Files.createDirectories(root);
-    cluster.run("mount", root.toString(), "--log", root + ".log");
+  void run(Path source) throws IOException, InterruptedException {
+    Files.createDirectories(root());
+    cluster.run("mount", root().toString(), "--log", root() + ".log");
     try {
       long pid = mountPid();
-      Path large = root.resolve("mount-large");
+      Path large = root().resolve("mount-large");
       sequential(source, large);
       small();
       random(large);
@@ -46,28 +38,22 @@ final class MountCase {
       out.accept(
           Result.of("mount after I/O").with("peak-rss-MiB", ResourceUsage.peakResidentMib(pid)));
       out.accept(find().with("peak-rss-MiB", ResourceUsage.peakResidentMib(pid)));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
     } finally {
-      cluster.run("umount", "--force", root.toString());
+      cluster.run("umount", "--force", root().toString());
     }
   }
 
   /** Measures only the synced writes, on a copy of the source. */
-  void runFsync(Path source) throws IOException {
-    Files.createDirectories(root);
+  void runFsync(Path source) throws IOException, InterruptedException {
+    Files.createDirectories(root());
     cluster.run("put", source.toString(), "/mount-fsync");
-    cluster.run("mount", root.toString(), "--log", root + ".log");
+    cluster.run("mount", root().toString(), "--log", root() + ".log");
     try {
       for (int i = 0; i < settings.repeat(); i++) {
-        syncedWrites(root.resolve("mount-fsync"));
+        syncedWrites(root().resolve("mount-fsync"));
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
     } finally {
-      cluster.run("umount", "--force", root.toString());
+      cluster.run("umount", "--force", root().toString());
     }
   }
 
@@ -77,9 +63,10 @@ final class MountCase {
 
   private long mountPid() throws IOException {
     return ProcessHandle.allProcesses()
-        .filter(p -> p.info().commandLine().orElse("").contains(" mount " + root + " --foreground"))
+        .filter(
+            p -> p.info().commandLine().orElse("").contains(" mount " + root() + " --foreground"))
         .findFirst()
-        .orElseThrow(() -> new IOException("No process serves " + root))
+        .orElseThrow(() -> new IOException("No process serves " + root()))
         .pid();
   }
 
@@ -107,7 +94,7 @@ final class MountCase {
     byte[] content = new byte[SMALL_BYTES];
     new Random(1).nextBytes(content);
     for (int run = 0; run < settings.repeat(); run++) {
-      Path dir = Files.createDirectory(root.resolve("mount-small-" + run));
+      Path dir = Files.createDirectory(root().resolve("mount-small-" + run));
       out.accept(
           Parallel.run(
                   settings.threads(),
@@ -124,7 +111,7 @@ final class MountCase {
     // The kernel creates the files of one directory one at a time.
     Path[] dirs = new Path[4 * settings.threads()];
     for (int i = 0; i < dirs.length; i++) {
-      dirs[i] = Files.createDirectory(root.resolve("mount-spread-" + i));
+      dirs[i] = Files.createDirectory(root().resolve("mount-spread-" + i));
     }
     out.accept(
         Parallel.run(
@@ -167,7 +154,7 @@ final class MountCase {
 
   /** The tree is created through the library, so the mount has seen none of it. */
   private Result find() throws IOException {
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
+    try (AshlarFileSystem fs = cluster.connect();
         PosixFileSystem posix = new PosixFileSystem(fs)) {
       Owner owner = new Owner(0, 0);
       long top = posix.mkdir(Attr.ROOT, "mount-tree", 0755, owner).inode();
@@ -182,7 +169,7 @@ final class MountCase {
     }
     double seconds =
         cluster
-            .execute(List.of("find", root.resolve("mount-tree").toString(), "-ls"))
+            .execute(List.of("find", root().resolve("mount-tree").toString(), "-ls"))
             .wallSeconds();
     return Result.of("mount find -ls")
         .with("files", settings.treeFiles())

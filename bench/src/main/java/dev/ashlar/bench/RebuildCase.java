@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -62,7 +61,7 @@ final class RebuildCase {
     for (int i = 0; i < settings.servers() * policy.k() / policy.width(); i++) {
       cluster.run("put", source.toString(), DIRECTORY + "/" + i);
     }
-    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+    try (AshlarFileSystem files = cluster.connect()) {
       rebuildIdle("rebuild of a lost disk, first", files, spareServers < 1);
       rebuildIdle("rebuild of a lost disk", files, spareServers < 2);
       rebuildDuringGets(files, spareServers < 3);

@@ -134,10 +134,6 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
    *
    * @param operation names the operation in the figures
    */
-  Result addPerOperation(Result r, String operation, int count, ResourceUsage client) {
-    return addPerOperation(r, operation, count, client.cpuSeconds());
-  }
-
   Result addPerOperation(Result r, String operation, int count, double clientCpuSeconds) {
     return r.with("cpu-ms/" + operation, (cpuSeconds() + clientCpuSeconds) * 1000 / count)
         .with("wire-KiB/" + operation, wireBytes / 1024.0 / count)
@@ -160,9 +156,6 @@ record ResourceUsage(Map<Long, Sample> processes, long wireBytes, Disk disk) {
   }
 
   static double peakResidentMib(long pid) throws IOException {
-    return Files.readAllLines(Path.of("/proc/" + pid + "/status")).stream()
-        .filter(line -> line.startsWith("VmHWM:"))
-        .mapToDouble(line -> Long.parseLong(line.replaceAll("\\D", "")) / 1024.0)
-        .sum();
+    return fieldValue(Files.readAllLines(Path.of("/proc/" + pid + "/status")), "VmHWM:") / 1024.0;
   }
 }

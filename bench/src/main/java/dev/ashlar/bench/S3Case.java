@@ -2,9 +2,7 @@ package dev.ashlar.bench;
 
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileBatch;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.S3Gateway;
 import java.io.IOException;
 import java.net.URI;
@@ -70,7 +68,7 @@ final class S3Case {
       throws IOException {
     try (BenchCluster cluster =
             BenchCluster.start(settings, List.of("--s3", "--backup-every=off"));
-        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        AshlarFileSystem fs = cluster.connect()) {
       AccessKeys.Created key = fs.accessKeys().create("bench", List.of(), false);
       S3Connection.Endpoint own =
           new S3Connection.Endpoint(
@@ -203,11 +201,7 @@ final class S3Case {
           for (int i = first; i < Math.min(keys, first + FileBatch.MAX_FILES); i++) {
             batch.add(key(i), new byte[0]);
           }
-          for (MasterReply.PackedOutcome outcome : batch.commit()) {
-            if (outcome.refusal() != null) {
-              throw new IOException(outcome.refusal().detail());
-            }
-          }
+          BasicCases.commit(batch);
         });
   }
 

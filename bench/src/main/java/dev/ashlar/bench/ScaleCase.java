@@ -46,7 +46,7 @@ final class ScaleCase {
     this.out = out;
   }
 
-  void run(boolean withFsck) throws IOException {
+  void run(boolean withFsck) throws IOException, InterruptedException {
     ClientConfig config = ClientConfig.of(cluster.address());
     try (AshlarFileSystem fs =
         AshlarFileSystem.connect(config.withPacking(0, config.packFiles()))) {
@@ -69,9 +69,6 @@ final class ScaleCase {
           tree.verify(random.nextInt(files));
         }
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
     }
   }
 
@@ -201,7 +198,8 @@ final class ScaleCase {
   }
 
   /** Kills the leader, then starts it again and waits until it takes part in the cluster. */
-  private void failoverAndRestart(AshlarFileSystem fs, int files) throws IOException {
+  private void failoverAndRestart(AshlarFileSystem fs, int files)
+      throws IOException, InterruptedException {
     List<Long> oldPids = cluster.pids();
     if (settings.masters() > 1) {
       new FailoverCase(

@@ -8,7 +8,6 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -71,11 +70,7 @@ final class ScaleTree {
     for (int file = first; file < end; file++) {
       batch.add(name(file), content(file));
     }
-    for (MasterReply.PackedOutcome outcome : batch.commit()) {
-      if (outcome.refusal() != null) {
-        throw new IOException(outcome.refusal().detail());
-      }
-    }
+    BasicCases.commit(batch);
   }
 
   Attr lookup(int file) throws AshlarException {

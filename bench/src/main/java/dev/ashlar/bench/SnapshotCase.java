@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.ChangeSink;
@@ -23,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Measures the cost of taking snapshots, of working below them, and of sending their changes. */
 @NullMarked
-final class SnapshotCase {
+record SnapshotCase(
+    Settings settings, AshlarFileSystem fs, SnapshotTree tree, Consumer<Result> out) {
   static final String NAME = "snapshots";
   static final int DEFAULT_FILES = 1_000_000;
 
@@ -39,23 +39,10 @@ final class SnapshotCase {
    */
   private static final int RENAMES_PER_OPERATION = 5;
 
-  private final Settings settings;
-  private final AshlarFileSystem fs;
-  private final SnapshotTree tree;
-  private final Consumer<Result> out;
-
-  private SnapshotCase(
-      Settings settings, AshlarFileSystem fs, SnapshotTree tree, Consumer<Result> out) {
-    this.settings = settings;
-    this.fs = fs;
-    this.tree = tree;
-    this.out = out;
-  }
-
   static void run(Settings settings, Consumer<Result> out) throws IOException {
     // A metadata backup would slow down only one side of a comparison.
     try (BenchCluster cluster = BenchCluster.start(settings, List.of("--backup-every=off"));
-        AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        AshlarFileSystem fs = cluster.connect()) {
       long startNs = System.nanoTime();
       SnapshotTree tree = new SnapshotTree(fs, PATH, settings.files());
       out.accept(

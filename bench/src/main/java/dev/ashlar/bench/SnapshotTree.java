@@ -7,7 +7,6 @@ import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
@@ -45,11 +44,7 @@ final class SnapshotTree {
     for (int i = 0; i < Math.min(PER_DIRECTORY, files - first); i++) {
       batch.add(name(first + i), randomContent());
     }
-    for (MasterReply.PackedOutcome outcome : batch.commit()) {
-      if (outcome.refusal() != null) {
-        throw new IOException(outcome.refusal().detail());
-      }
-    }
+    BasicCases.commit(batch);
   }
 
   long root() {

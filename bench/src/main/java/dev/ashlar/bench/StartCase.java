@@ -3,26 +3,15 @@ package dev.ashlar.bench;
 import dev.ashlar.bench.BenchCluster.Timed;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /**
  * Measures start-up: the time from {@code up} to the first stored file, the latency of short
  * commands, and the time and memory of a single-process cluster.
  */
-final class StartCase {
-  private static final double MIB = 1 << 20;
-
-  private final Settings settings;
-  private final BenchCluster cluster;
-  private final Consumer<Result> out;
-
-  StartCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
-    this.settings = settings;
-    this.cluster = cluster;
-    this.out = out;
-  }
+record StartCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
 
   /**
    * Recreates the cluster, empty, and leaves it running.
@@ -43,10 +32,10 @@ final class StartCase {
     BenchCluster one = cluster.inOneProcess(settings);
     try {
       start(one, small, "start, all in one process");
-      memory(one, "one process, at rest");
+      out.accept(one.memory("one process, at rest"));
       one.run("put", source.toString(), "/big");
       one.run("get", "/big", "-");
-      memory(one, "one process, after a put and a get");
+      out.accept(one.memory("one process, after a put and a get"));
     } finally {
       one.close();
       cluster.up();
@@ -82,21 +71,12 @@ final class StartCase {
         seconds[i] = timed.wallSeconds();
         cpu += timed.cpuSeconds();
       }
-      double[] sorted =
-          IntStream.range(0, seconds.length).mapToDouble(i -> seconds[i]).sorted().toArray();
+      Arrays.sort(seconds);
       out.accept(
           Result.of("command " + command.getFirst())
-              .with("p50-s", sorted[sorted.length / 2])
-              .with("longest-s", sorted[sorted.length - 1])
+              .with("p50-s", seconds[seconds.length / 2])
+              .with("longest-s", seconds[seconds.length - 1])
               .with("client-cpu-s", cpu / seconds.length));
     }
-  }
-
-  private void memory(BenchCluster of, String name) throws IOException {
-    ResourceUsage usage = of.usage();
-    out.accept(
-        Result.of(name)
-            .with("rss-MiB", usage.residentBytes() / MIB)
-            .with("pss-MiB", usage.proportionalBytes() / MIB));
   }
 }

@@ -1,11 +1,7 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.bench.Parallel.Times;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileReader;
-import dev.ashlar.client.FileWriter;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,25 +13,15 @@ import java.util.function.Consumer;
  * Measures the tail latency of reads and writes, and the number of hedged requests, with all chunk
  * servers running and with one paused by SIGSTOP.
  */
-final class TailCase {
+record TailCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
   private static final int READ_BYTES = 256 << 10;
   private static final int WRITE_BYTES = 1 << 20;
-
-  private final Settings settings;
-  private final BenchCluster cluster;
-  private final Consumer<Result> out;
-
-  TailCase(Settings settings, BenchCluster cluster, Consumer<Result> out) {
-    this.settings = settings;
-    this.cluster = cluster;
-    this.out = out;
-  }
 
   /**
    * @param file the name of an existing large file in the root directory
    */
   void run(String file) throws IOException {
-    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+    try (AshlarFileSystem files = cluster.connect()) {
       long inode = files.lookup(Attr.ROOT, file).inode();
       reads(files, inode, "read 256 KiB at random, first");
       reads(files, inode, "read 256 KiB at random");
@@ -58,26 +44,17 @@ final class TailCase {
       int count = settings.files() * 10; // enough samples for the 99.9th percentile
       long requests = files.stats().blockReads();
       long hedged = files.stats().hedgedReads();
-      ResourceUsage servers = cluster.usage();
-      ResourceUsage own = ResourceUsage.ofCurrentProcess();
-      Times times =
-          Parallel.run(
-              settings.threads(),
-              count,
-              i -> {
-                ByteBuffer into = ByteBuffer.allocate(READ_BYTES);
-                reader.read(new SplittableRandom(i).nextLong(places) * READ_BYTES, into);
-                if (into.hasRemaining()) {
-                  throw new IOException("Read " + into.position() + " of " + READ_BYTES + " bytes");
-                }
-              });
-      ResourceUsage used = cluster.usage().since(servers);
+      Parallel.Operation read =
+          i -> {
+            ByteBuffer into = ByteBuffer.allocate(READ_BYTES);
+            reader.read(new SplittableRandom(i).nextLong(places) * READ_BYTES, into);
+            if (into.hasRemaining()) {
+              throw new IOException("Read " + into.position() + " of " + READ_BYTES + " bytes");
+            }
+          };
       out.accept(
-          used.addPerOperation(
-                  times.into(Result.of(name)),
-                  "read",
-                  count,
-                  ResourceUsage.ofCurrentProcess().since(own))
+          cluster
+              .measure(name, "read", settings.threads(), count, read)
               .with("requests/read", (files.stats().blockReads() - requests) / (double) count)
               .with("hedged/read", (files.stats().hedgedReads() - hedged) / (double) count));
     }
@@ -87,25 +64,7 @@ final class TailCase {
     byte[] content = new byte[WRITE_BYTES];
     new Random(9).nextBytes(content);
     long dir = files.mkdirs("/tail-" + System.nanoTime(), 0755).inode();
-    ResourceUsage servers = cluster.usage();
-    ResourceUsage own = ResourceUsage.ofCurrentProcess();
-    Times times =
-        Parallel.run(
-            settings.threads(),
-            settings.files(),
-            i -> {
-              try (FileWriter writer =
-                  files.stage(dir, "f" + i, StageOptions.DEFAULT.withExpectedSize(WRITE_BYTES))) {
-                writer.write(ByteBuffer.wrap(content));
-                writer.commit();
-              }
-            });
-    ResourceUsage used = cluster.usage().since(servers);
-    out.accept(
-        used.addPerOperation(
-            times.into(Result.of(name)),
-            "put",
-            times.count(),
-            ResourceUsage.ofCurrentProcess().since(own)));
+    Parallel.Operation put = i -> BasicCases.putSmall(files, dir, "f" + i, content);
+    out.accept(cluster.measure(name, "put", settings.threads(), settings.files(), put));
   }
 }

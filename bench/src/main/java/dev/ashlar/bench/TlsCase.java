@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,25 +14,18 @@ final class TlsCase {
 
   private TlsCase() {}
 
-  static void run(Settings settings, Consumer<Result> out) throws IOException {
-    Path source = Files.createTempFile("ashlar-bench", ".source");
-    Files.delete(source);
-    source.toFile().deleteOnExit();
-    try {
-      BasicCases.makeSource(source, settings.bytes());
-      List<Result> plain = measure(settings, false, source, out);
-      List<Result> secure = measure(settings, true, source, out);
-      for (String name : plain.stream().map(Result::name).distinct().toList()) {
-        double plainRate = medianRate(plain, name);
-        double secureRate = medianRate(secure, name);
-        out.accept(
-            Result.of(name)
-                .with("plain-MB/s", plainRate)
-                .with("tls-MB/s", secureRate)
-                .with("kept-%", 100 * secureRate / plainRate));
-      }
-    } finally {
-      Files.deleteIfExists(source);
+  static void run(Settings settings, Path source, Consumer<Result> out) throws IOException {
+
+    List<Result> plain = measure(settings, false, source, out);
+    List<Result> secure = measure(settings, true, source, out);
+    for (String name : plain.stream().map(Result::name).distinct().toList()) {
+      double plainRate = medianRate(plain, name);
+      double secureRate = medianRate(secure, name);
+      out.accept(
+          Result.of(name)
+              .with("plain-MB/s", plainRate)
+              .with("tls-MB/s", secureRate)
+              .with("kept-%", 100 * secureRate / plainRate));
     }
   }
 

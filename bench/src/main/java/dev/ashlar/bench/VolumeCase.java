@@ -1,7 +1,6 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
@@ -48,7 +47,7 @@ final class VolumeCase {
   }
 
   /** Like {@link #run}, and compares the sequential jobs with a put and a get of the same size. */
-  void runBesidePutAndGet(Path source) throws IOException {
+  void runBesidePutAndGet(Path source) throws IOException, InterruptedException {
     putRate = rate(cluster.run("put", source.toString(), FILE));
     getRate = rate(cluster.run("get", FILE, "-"));
     run();
@@ -65,7 +64,7 @@ final class VolumeCase {
         : job.with(command + "-MB/s", rate).with("of-" + command, job.figure("MB/s") / rate);
   }
 
-  void run() throws IOException {
+  void run() throws IOException, InterruptedException {
     cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
     withGateway(gateway -> {
       job(gateway, "fill (warm-up)", WRITE);
@@ -83,7 +82,7 @@ final class VolumeCase {
   }
 
   /** Measures only the flushed writes, on a fully written volume. */
-  void runFsync(Path source) throws IOException {
+  void runFsync(Path source) throws IOException, InterruptedException {
     cluster.run("volume", "import", source.toString(), VOLUME);
     withGateway(gateway -> {
       for (int i = 0; i < settings.repeat(); i++) {
@@ -92,12 +91,9 @@ final class VolumeCase {
     });
   }
 
-  private void withGateway(Jobs jobs) throws IOException {
+  private void withGateway(Jobs jobs) throws IOException, InterruptedException {
     try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
       jobs.run(gateway);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
     }
     cluster.run("volume", "rm", VOLUME);
   }
@@ -156,7 +152,7 @@ final class VolumeCase {
   }
 
   private String leader() throws IOException {
-    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+    try (AshlarFileSystem files = cluster.connect()) {
       return files.admin().status().leader();
     }
   }

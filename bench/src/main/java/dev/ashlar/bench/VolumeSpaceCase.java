@@ -30,24 +30,18 @@ final class VolumeSpaceCase {
     initialBytes = diskBytes();
   }
 
-  void run() throws IOException {
-    try {
-      try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
-        long otherBytes = awaitEarlierDeletions();
-        cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
-        out.accept(gateway.fio("volume fill", VOLUME, "--rw=write --bs=1m --iodepth=16"));
-        overwrite(gateway, otherBytes);
+  void run() throws IOException, InterruptedException {
+    try (BenchGateway gateway = new BenchGateway(settings, cluster)) {
+      long otherBytes = awaitEarlierDeletions();
+      cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
+      out.accept(gateway.fio("volume fill", VOLUME, "--rw=write --bs=1m --iodepth=16"));
+      overwrite(gateway, otherBytes);
 
-        out.accept(
-            Result.of("volume gateway, overwrites")
-                .with("peak-rss-MiB", gateway.peakResidentMib()));
-      }
-      cluster.run("volume", "rm", VOLUME);
-      thin();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
+      out.accept(
+          Result.of("volume gateway, overwrites").with("peak-rss-MiB", gateway.peakResidentMib()));
     }
+    cluster.run("volume", "rm", VOLUME);
+    thin();
   }
 
   /** Waits until what was written since the constructor is gone, and returns the bytes in use. */
