@@ -1,5 +1,6 @@
 package dev.ashlar.launcher;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -95,9 +96,10 @@ final class HealthCommandsTest {
                 List.of(master),
                 List.of(new ChunkServerConfig.DiskDir(dir.resolve(name), 1L << 30)),
                 "rack-" + name,
-                ChunkServerConfig.Timing.DEFAULT.withHeartbeat(Duration.ofMillis(200)),
+                with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofMillis(200)),
                 ChunkServerConfig.RebuildLimits.DEFAULT,
-                ChunkServerConfig.REPORT_BLOCKS));
+                ChunkServerConfig.REPORT_BLOCKS,
+                name));
     servers.push(server);
     return server;
   }
@@ -106,8 +108,11 @@ final class HealthCommandsTest {
   void reportsAClusterFromItsFirstStartToAWrongAddress() throws Exception {
     servers.push(
         MasterServer.start(
-            MasterConfig.of("m", dir.resolve("m"), master, "127.0.0.1:" + Ports.free(), List.of())
-                .withPolicy("mirror-2")));
+            with(
+                MasterConfig.of(
+                    "m", dir.resolve("m"), master, "127.0.0.1:" + Ports.free(), List.of()),
+                "policy",
+                "mirror-2")));
     awaitHealth("NO_SERVERS").expect(2, "ERROR", "remedy: Start");
     ashlar("status").expect(0, "mirror-2: ERROR (NO_SERVERS");
 

@@ -99,14 +99,6 @@ public record ChunkServerConfig(
             "The " + setting + " setting must be greater than zero, but is " + d);
       }
     }
-
-    public Timing withScrubPeriod(Duration period) {
-      return new Timing(heartbeat, diskCheck, diskHang, period, scrubBytesPerSecond);
-    }
-
-    public Timing withHeartbeat(Duration period) {
-      return new Timing(period, diskCheck, diskHang, scrubPeriod, scrubBytesPerSecond);
-    }
   }
 
   /**
@@ -170,50 +162,20 @@ public record ChunkServerConfig(
     }
   }
 
-  /** For a server that shares its machine with no other. */
-  public ChunkServerConfig(
-      String name,
-      InetSocketAddress bind,
-      String advertise,
-      List<String> masters,
-      List<DiskDir> disks,
-      String domain,
-      Timing timing,
-      RebuildLimits rebuild,
-      int reportBlocks) {
-    this(name, bind, advertise, masters, disks, domain, timing, rebuild, reportBlocks, name);
-  }
-
   /** All defaults; the failure domain is the server itself. */
   public static ChunkServerConfig of(
       String name, InetSocketAddress bind, List<String> masters, List<Path> disks) {
     List<DiskDir> dirs = disks.stream().map(p -> new DiskDir(p, 0)).toList();
     return new ChunkServerConfig(
-        name, bind, "", masters, dirs, name, Timing.DEFAULT, RebuildLimits.DEFAULT, REPORT_BLOCKS);
-  }
-
-  public ChunkServerConfig withTiming(Timing t) {
-    return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, domain, t, rebuild, reportBlocks, host);
-  }
-
-  public ChunkServerConfig withRebuild(RebuildLimits r) {
-    return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, domain, timing, r, reportBlocks, host);
-  }
-
-  public ChunkServerConfig withDomain(String d) {
-    return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, d, timing, rebuild, reportBlocks, host);
-  }
-
-  public ChunkServerConfig withDisks(List<DiskDir> d) {
-    return new ChunkServerConfig(
-        name, bind, advertise, masters, d, domain, timing, rebuild, reportBlocks, host);
-  }
-
-  public ChunkServerConfig withHost(String h) {
-    return new ChunkServerConfig(
-        name, bind, advertise, masters, disks, domain, timing, rebuild, reportBlocks, h);
+        name,
+        bind,
+        "",
+        masters,
+        dirs,
+        name,
+        Timing.DEFAULT,
+        RebuildLimits.DEFAULT,
+        REPORT_BLOCKS,
+        name);
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -74,7 +75,7 @@ class MasterLinkTest {
 
   @Test
   void heartbeatsTellWhoItIsAndWhatItHas() throws Exception {
-    ChunkServer server = f.start(f.config("s1", 2).withDomain("rack-1"));
+    ChunkServer server = f.start(with(f.config("s1", 2), "domain", "rack-1"));
     put(server, 0, new BlockKey(1, 1, 0));
     long disk = ServerFixture.disk(server);
     DiskReport report = f.master.disk("s1", disk, d -> d.blocks() == 1);
@@ -101,8 +102,8 @@ class MasterLinkTest {
   void asksMoreOftenUntilAFirstLeaderAnswers() throws Exception {
     f.master.leader("127.0.0.1:1");
     ChunkServerConfig.Timing seldom =
-        ChunkServerConfig.Timing.DEFAULT.withHeartbeat(Duration.ofHours(1));
-    try (ChunkServer server = ChunkServer.start(f.config("s1", 1).withTiming(seldom))) {
+        with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofHours(1));
+    try (ChunkServer server = ChunkServer.start(with(f.config("s1", 1), "timing", seldom))) {
       f.master.awaitRefusal();
       f.master.leader("");
       assertEquals(server.advertised(), f.master.heartbeat("s1").address());
@@ -125,8 +126,8 @@ class MasterLinkTest {
             new int[0],
             f.master.readAll()));
     ChunkServerConfig.Timing hourly =
-        ChunkServerConfig.Timing.DEFAULT.withHeartbeat(Duration.ofHours(1));
-    try (ChunkServer _ = ChunkServer.start(f.config("s1", 1).withTiming(hourly))) {
+        with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofHours(1));
+    try (ChunkServer _ = ChunkServer.start(with(f.config("s1", 1), "timing", hourly))) {
       assertTrue(f.master.result(task).outcome().startsWith("INVALID"));
       assertEquals(0, f.master.heartbeat("s1", h -> h.beat() >= 6).tasks().length);
     }
@@ -396,7 +397,8 @@ class MasterLinkTest {
   @Test
   void scrubFindsDamageByItselfRoundAfterRound() throws Exception {
     ChunkServerConfig c = f.config("s1", 1);
-    ChunkServer server = f.start(c.withTiming(c.timing().withScrubPeriod(Duration.ofMillis(400))));
+    ChunkServer server =
+        f.start(with(c, "timing", with(c.timing(), "scrubPeriod", Duration.ofMillis(400))));
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 0, new BlockKey(2, 1, 0));

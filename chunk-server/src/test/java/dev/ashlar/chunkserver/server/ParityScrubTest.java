@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
@@ -71,7 +72,9 @@ class ParityScrubTest {
   @Test
   void backgroundScrubReportsAMismatchUntilTheChunkIsDeleted() throws Exception {
     ChunkServerConfig config = f.config("s", 5);
-    server = f.start(config.withTiming(config.timing().withScrubPeriod(Duration.ofMillis(400))));
+    server =
+        f.start(
+            with(config, "timing", with(config.timing(), "scrubPeriod", Duration.ofMillis(400))));
     List<BlockPlace> places = store(7, "rs-3-2", 200_000, true);
     f.master.heartbeat("s", h -> mismatched(h).equals(List.of(7L)));
 

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -266,7 +267,8 @@ class RebuildTest {
                       }
                     }));
     f.stop(target);
-    target = f.start(f.config("target", 1).withRebuild(ChunkServerConfig.RebuildLimits.DEFAULT));
+    target =
+        f.start(with(f.config("target", 1), "rebuild", ChunkServerConfig.RebuildLimits.DEFAULT));
     Stored stored = new Stored("mirror-3", (2 << 20) + 700_001);
     int bad = stored.firstSource(0);
     Damage.flipBit(
@@ -547,7 +549,9 @@ class RebuildTest {
     ChunkServerConfig c = f.config("target", 1);
     target =
         f.start(
-            c.withRebuild(
+            with(
+                c,
+                "rebuild",
                 new ChunkServerConfig.RebuildLimits(
                     2, 1L << 40, 1L << 40, 64 << 10, Duration.ofMillis(500))));
     Stored stored = new Stored("rs-4-2", 1_000_000);

@@ -1,5 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
+import static dev.ashlar.testing.Records.with;
+
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.store.BlockStore;
@@ -44,9 +46,10 @@ final class ServerFixture implements AutoCloseable {
             List.of(Path.of("unused")));
     RebuildLimits limits =
         new RebuildLimits(2, 1L << 40, 1L << 40, 256 << 10, Duration.ofSeconds(5));
-    return c.withDisks(dirs)
-        .withRebuild(limits)
-        .withTiming(ChunkServerConfig.Timing.DEFAULT.withHeartbeat(Duration.ofMillis(20)));
+    return with(
+        with(with(c, "disks", dirs), "rebuild", limits),
+        "timing",
+        with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofMillis(20)));
   }
 
   Path disk(String name, int number) {

@@ -50,46 +50,6 @@ public record MasterConfig(
     peers = List.copyOf(peers);
   }
 
-  /** Without credentials. */
-  public MasterConfig(
-      String name,
-      Path dir,
-      String clientAddress,
-      String raftAddress,
-      List<Peer> peers,
-      boolean join,
-      String policy,
-      Timing timing,
-      RaftSettings raft,
-      PlacementSettings placement) {
-    this(name, dir, clientAddress, raftAddress, peers, join, policy, timing, raft, placement, null);
-  }
-
-  /** With the default placement settings. */
-  public MasterConfig(
-      String name,
-      Path dir,
-      String clientAddress,
-      String raftAddress,
-      List<Peer> peers,
-      boolean join,
-      String policy,
-      Timing timing,
-      RaftSettings raft) {
-    this(
-        name,
-        dir,
-        clientAddress,
-        raftAddress,
-        peers,
-        join,
-        policy,
-        timing,
-        raft,
-        PlacementSettings.DEFAULT,
-        null);
-  }
-
   /** With defaults for everything else. */
   public static MasterConfig of(
       String name, Path dir, String clientAddress, String raftAddress, List<Peer> peers) {
@@ -102,72 +62,9 @@ public record MasterConfig(
         false,
         DEFAULT_POLICY,
         Timing.DEFAULT,
-        RaftSettings.DEFAULT);
-  }
-
-  public MasterConfig joining() {
-    return new MasterConfig(
-        name,
-        dir,
-        clientAddress,
-        raftAddress,
-        peers,
-        true,
-        policy,
-        timing,
-        raft,
-        placement,
-        credentials);
-  }
-
-  public MasterConfig withPolicy(String text) {
-    return new MasterConfig(
-        name,
-        dir,
-        clientAddress,
-        raftAddress,
-        peers,
-        join,
-        text,
-        timing,
-        raft,
-        placement,
-        credentials);
-  }
-
-  public MasterConfig withTiming(Timing t) {
-    return new MasterConfig(
-        name,
-        dir,
-        clientAddress,
-        raftAddress,
-        peers,
-        join,
-        policy,
-        t,
-        raft,
-        placement,
-        credentials);
-  }
-
-  public MasterConfig withRaft(RaftSettings settings) {
-    return new MasterConfig(
-        name,
-        dir,
-        clientAddress,
-        raftAddress,
-        peers,
-        join,
-        policy,
-        timing,
-        settings,
-        placement,
-        credentials);
-  }
-
-  public MasterConfig withCredentials(@Nullable Credentials own) {
-    return new MasterConfig(
-        name, dir, clientAddress, raftAddress, peers, join, policy, timing, raft, placement, own);
+        RaftSettings.DEFAULT,
+        PlacementSettings.DEFAULT,
+        null);
   }
 
   /** The peers that are not this master. */

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -146,8 +147,8 @@ final class ClusterBootstrapTest {
     fresh("m4", 44);
     AshlarException e = assertThrows(AshlarException.class, () -> attempt("m4"));
     assertTrue(String.valueOf(e.getMessage()).contains("--join"), e.getMessage());
-    assertTrue(attempt("m4", config("m4").joining()).formed());
-    assertEquals(List.of(), attempt("m4", config("m4").joining()).founders());
+    assertTrue(attempt("m4", with(config("m4"), "join", true)).formed());
+    assertEquals(List.of(), attempt("m4", with(config("m4"), "join", true)).founders());
   }
 
   @Test
@@ -155,7 +156,7 @@ final class ClusterBootstrapTest {
     formAll();
     fresh("m1", 77);
     silent.add("m2");
-    assertThrows(AshlarException.class, () -> attempt("m1", config("m1").joining()));
+    assertThrows(AshlarException.class, () -> attempt("m1", with(config("m1"), "join", true)));
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -47,8 +48,8 @@ final class LeaderTest {
 
   @BeforeEach
   void start() throws Exception {
-    Timing timing = Timing.DEFAULT.withLeaseTimeout(Duration.ofSeconds(2));
-    c = new TestCluster(dir, 1, m -> m.withPolicy("mirror-2").withTiming(timing));
+    Timing timing = with(Timing.DEFAULT, "leaseTimeout", Duration.ofSeconds(2));
+    c = new TestCluster(dir, 1, m -> with(with(m, "policy", "mirror-2"), "timing", timing));
     await("all disks to be registered", () -> status().disks().size() == 3);
   }
 
@@ -355,8 +356,10 @@ final class LeaderTest {
   @Test
   void aRebuildEndsWhenItsServerFallsSilent() throws Exception {
     c.close();
-    Timing timing = Timing.DEFAULT.withSuspectAfter(Duration.ofSeconds(2));
-    c = new TestCluster(dir.resolve("other"), 1, m -> m.withPolicy("mirror-2").withTiming(timing));
+    Timing timing = with(Timing.DEFAULT, "suspectAfter", Duration.ofSeconds(2));
+    c =
+        new TestCluster(
+            dir.resolve("other"), 1, m -> with(with(m, "policy", "mirror-2"), "timing", timing));
     await("all disks to be registered", () -> status().disks().size() == 3);
     TestCluster.Client client = c.new Client(7);
     MasterReply.Opened o = staged(client);

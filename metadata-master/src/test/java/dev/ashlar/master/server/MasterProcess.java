@@ -1,5 +1,7 @@
 package dev.ashlar.master.server;
 
+import static dev.ashlar.testing.Records.with;
+
 import dev.ashlar.master.server.MasterConfig.Peer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,10 +24,18 @@ final class MasterProcess {
     }
     Peer me = peers.stream().filter(p -> p.name().equals(args[0])).findFirst().orElseThrow();
     MasterConfig config =
-        MasterConfig.of(
-                args[0], Path.of(args[1], args[0]), me.clientAddress(), me.raftAddress(), peers)
-            .withPolicy("mirror-1")
-            .withRaft(TestCluster.SETTINGS);
+        with(
+            with(
+                MasterConfig.of(
+                    args[0],
+                    Path.of(args[1], args[0]),
+                    me.clientAddress(),
+                    me.raftAddress(),
+                    peers),
+                "policy",
+                "mirror-1"),
+            "raft",
+            TestCluster.SETTINGS);
     try (MasterServer server = MasterServer.start(config)) {
       server.awaitStarted(Duration.ofMinutes(1));
       new CountDownLatch(1).await();

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -71,7 +72,7 @@ final class MasterServerTest {
   /** Past the end of the store no master could apply anything, nor start again. */
   @Test
   void withoutRoomForMoreItDeletes() throws Exception {
-    try (TestCluster c = new TestCluster(dir, 1, t -> t.withRaft(withMap(2 << 20)))) {
+    try (TestCluster c = new TestCluster(dir, 1, t -> with(t, "raft", withMap(2 << 20)))) {
       TestCluster.Client client = c.new Client(7);
       long inode = client.mkdir("a");
       List<String> names = new ArrayList<>();
@@ -116,7 +117,7 @@ final class MasterServerTest {
   void withoutRoomForMoreItLetsOneLeadThatHasSome() throws Exception {
     RaftSettings small = withMap(8 << 20);
     try (TestCluster c =
-        new TestCluster(dir, 3, t -> t.name().equals("m3") ? t : t.withRaft(small))) {
+        new TestCluster(dir, 3, t -> t.name().equals("m3") ? t : with(t, "raft", small))) {
       TestCluster.Client client = c.new Client(7);
       long inode = client.mkdir("a");
       for (int i = 0; i < 650; i++) { // a MiB more than the others take
@@ -247,7 +248,7 @@ final class MasterServerTest {
       client.mkdir("while-it-is-away");
       String there = c.follower();
       MasterConfig.Peer fresh = c.name("m4");
-      c.start(c.config("m4").joining()).awaitStarted(TestCluster.PATIENCE);
+      c.start(with(c.config("m4"), "join", true)).awaitStarted(TestCluster.PATIENCE);
       MasterRequest.Administer replace =
           new MasterRequest.Administer(
               "replace-master", List.of(there, "m4", fresh.raftAddress(), fresh.clientAddress()));
@@ -294,7 +295,7 @@ final class MasterServerTest {
       c.stop(wiped);
 
       MasterConfig.Peer fresh = inItsPlace ? c.name("m4", wiped) : c.name("m4");
-      MasterServer m4 = c.start(c.config("m4").joining());
+      MasterServer m4 = c.start(with(c.config("m4"), "join", true));
       m4.awaitStarted(TestCluster.PATIENCE);
       MasterReply.Text done =
           (MasterReply.Text)

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import dev.ashlar.master.raft.RaftSettings;
@@ -87,9 +88,14 @@ final class TestCluster implements AutoCloseable {
     List<Peer> all =
         peers.values().stream().filter(p -> p.name().compareTo("m3") <= 0 || p.equals(me)).toList();
     return tune.apply(
-        MasterConfig.of(master, root.resolve(master), me.clientAddress(), me.raftAddress(), all)
-            .withRaft(SETTINGS)
-            .withPolicy("mirror-1"));
+        with(
+            with(
+                MasterConfig.of(
+                    master, root.resolve(master), me.clientAddress(), me.raftAddress(), all),
+                "raft",
+                SETTINGS),
+            "policy",
+            "mirror-1"));
   }
 
   MasterServer start(String master) throws AshlarException {

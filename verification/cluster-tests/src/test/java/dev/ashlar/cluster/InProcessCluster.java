@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
@@ -47,7 +48,7 @@ final class InProcessCluster implements AutoCloseable {
   private int disksPerServer = 1;
   private String policy = "rs-2-1";
   private Timing timing =
-      Timing.DEFAULT.withLeaseTimeout(Duration.ofSeconds(6)).withReportPeriod(BRIEF);
+      with(with(Timing.DEFAULT, "leaseTimeout", Duration.ofSeconds(6)), "reportPeriod", BRIEF);
   private final List<MasterConfig.Peer> peers = new ArrayList<>();
   private final List<Integer> serverPorts = new ArrayList<>();
   private final Map<Integer, MasterServer> masters = new TreeMap<>();
@@ -118,7 +119,7 @@ final class InProcessCluster implements AutoCloseable {
 
   /** Makes masters that start later count a silent server as absent only after this time. */
   void suspectAfter(Duration silence) {
-    timing = timing.withSuspectAfter(silence);
+    timing = with(timing, "suspectAfter", silence);
   }
 
   void layout(int disksPerServer, String policy) {
@@ -163,10 +164,17 @@ final class InProcessCluster implements AutoCloseable {
   MasterServer startMaster(int number) throws IOException {
     MasterConfig.Peer me = peers.get(number - 1);
     MasterConfig config =
-        MasterConfig.of(me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers)
-            .withPolicy(policy)
-            .withCredentials(credentials(me.name(), IdentityRole.MASTER))
-            .withTiming(timing);
+        with(
+            with(
+                with(
+                    MasterConfig.of(
+                        me.name(), masterDir(number), me.clientAddress(), me.raftAddress(), peers),
+                    "policy",
+                    policy),
+                "credentials",
+                credentials(me.name(), IdentityRole.MASTER)),
+            "timing",
+            timing);
     MasterServer master = MasterServer.start(config, (why, _) -> fatal.add(why));
     masters.put(number, master);
     if (busy) {
@@ -181,21 +189,22 @@ final class InProcessCluster implements AutoCloseable {
     servers.put(
         number,
         ChunkServer.start(
-            ChunkServerConfig.of(
+            with(
+                ChunkServerConfig.of(
                     name,
                     new InetSocketAddress(
                         InetAddress.getLoopbackAddress(), serverPorts.get(number - 1)),
                     addresses(),
                     IntStream.rangeClosed(1, disksPerServer)
                         .mapToObj(i -> dir.resolve("servers").resolve(name).resolve("disk-" + i))
-                        .toList())
-                .withTiming(
-                    new ChunkServerConfig.Timing(
-                        Duration.ofMillis(200),
-                        BRIEF,
-                        Duration.ofMinutes(2),
-                        Duration.ofDays(14),
-                        64L << 20)),
+                        .toList()),
+                "timing",
+                new ChunkServerConfig.Timing(
+                    Duration.ofMillis(200),
+                    BRIEF,
+                    Duration.ofMinutes(2),
+                    Duration.ofDays(14),
+                    64L << 20)),
             credentials(name, IdentityRole.CHUNK_SERVER)));
   }
 

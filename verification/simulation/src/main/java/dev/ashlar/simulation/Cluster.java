@@ -8,6 +8,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.client.PosixOptions;
 import dev.ashlar.master.leader.liveness.Timing;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.AshlarException;
@@ -90,7 +91,9 @@ final class Cluster {
               false,
               plan.policies().getFirst().toString(),
               TIMING,
-              RaftSettings.DEFAULT);
+              RaftSettings.DEFAULT,
+              PlacementSettings.DEFAULT,
+              null);
       MasterMachine machine =
           new MasterMachine(
               config, names, running, scheduler, network, agreement, new Random(random.nextLong()));
@@ -198,7 +201,8 @@ final class Cluster {
         new ChunkServerConfig.Timing(
             Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofSeconds(30), SCRUB, 8L << 20),
         ChunkServerConfig.RebuildLimits.DEFAULT,
-        REPORT_BLOCKS);
+        REPORT_BLOCKS,
+        name);
   }
 
   private ServerMachine server(Hardware.Host host, List<String> masterAddresses) {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.lease;
 
+import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -28,7 +29,7 @@ import org.junit.jupiter.api.Test;
 /** Leases, pins and sessions, with a clock moved by hand. */
 final class LeaseMonitorTest {
   private static final long SECOND = 1_000_000_000L;
-  private static final Timing TIMING = Timing.DEFAULT.withLeaseTimeout(Duration.ofSeconds(15));
+  private static final Timing TIMING = with(Timing.DEFAULT, "leaseTimeout", Duration.ofSeconds(15));
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =

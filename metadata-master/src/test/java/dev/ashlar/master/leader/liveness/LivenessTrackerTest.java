@@ -22,6 +22,7 @@ import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.Probe;
+import dev.ashlar.testing.Records;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.Test;
 /** Who is alive, with a clock moved by hand. */
 final class LivenessTrackerTest {
   private static final Timing TIMING =
-      Timing.DEFAULT.withSuspectAfter(Duration.ofSeconds(10)).withDownAfter(Duration.ofSeconds(60));
+      Records.with(Timing.DEFAULT, "downAfter", Duration.ofSeconds(60));
 
   private final MemoryStore store = new MemoryStore();
   private final MetadataState state = new MetadataState();

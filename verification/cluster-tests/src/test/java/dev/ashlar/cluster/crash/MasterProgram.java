@@ -1,5 +1,7 @@
 package dev.ashlar.cluster.crash;
 
+import static dev.ashlar.testing.Records.with;
+
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
@@ -35,18 +37,14 @@ final class MasterProgram implements AutoCloseable {
 
   static MasterConfig config(String name, Path dir, List<Peer> peers, long logPreserved) {
     Peer me = peers.stream().filter(p -> p.name().equals(name)).findFirst().orElseThrow();
-    return MasterConfig.of(name, dir, me.clientAddress(), me.raftAddress(), peers)
-        .withPolicy("mirror-1")
-        .withRaft(
-            new RaftSettings(
-                ELECTION_MIN,
-                ELECTION_MAX,
-                500_000,
-                logPreserved,
-                1 << 20,
-                true,
-                MAP_BYTES,
-                false));
+    return with(
+        with(
+            MasterConfig.of(name, dir, me.clientAddress(), me.raftAddress(), peers),
+            "policy",
+            "mirror-1"),
+        "raft",
+        new RaftSettings(
+            ELECTION_MIN, ELECTION_MAX, 500_000, logPreserved, 1 << 20, true, MAP_BYTES, false));
   }
 
   /**
