@@ -29,16 +29,14 @@ final class AuditClient {
     while (true) {
       Job<?> next = null;
       try {
-        world.sleep(STEP_NS);
+        world.pause(STEP_NS);
         next = job;
         if (next != null && !done) {
           end(next, next.run(fs, world));
         }
       } catch (AshlarException e) {
-        scheduler.trace().note(scheduler.nowNs(), "audit: " + e.code() + " " + e.getMessage());
+        scheduler.note("audit: " + e.code() + " " + e.getMessage());
         end(next, null);
-      } catch (InterruptedException e) {
-        throw new IllegalStateException(e);
       }
     }
   }

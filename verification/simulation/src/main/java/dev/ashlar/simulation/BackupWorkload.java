@@ -57,7 +57,7 @@ final class BackupWorkload {
                   new RecoveryRequest.ReadBackup(backup, number), RecoveryReply.BackupPage.class);
       rows.addAll(page.rows());
     }
-    world.scheduler().trace().note(world.scheduler().nowNs(), "backup " + backup + " is complete");
+    world.note("backup " + backup + " is complete");
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {
       rows.forEach(row -> txn.put(row.key(), row.value()));

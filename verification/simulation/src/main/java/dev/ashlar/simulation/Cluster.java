@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -113,13 +114,16 @@ final class Cluster {
     SharingWorkload sharing = new SharingWorkload();
     WriteBackWorkload trees = new WriteBackWorkload();
     snapshots = new SnapshotWorkload(model, trees);
+    BiFunction<String, Random, Workload> newLoad =
+        (name, chance) -> {
+          loads.add(new Workload(name, model, plan.policies(), chance, counts));
+          return loads.getLast();
+        };
     for (int i = 1; i <= plan.clients(); i++) {
       List<BiConsumer<AshlarFileSystem, SimWorld>> works = new ArrayList<>();
       for (String part : List.of("", "b")) {
         Random chance = new Random(random.nextLong());
-        Workload load = new Workload("c" + i + part, model, plan.policies(), chance, counts);
-        loads.add(load);
-        works.add(load::run);
+        works.add(newLoad.apply("c" + i + part, chance)::run);
       }
       if (plan.seed() % 2 == 0) {
         boolean writeBack = plan.seed() % 4 == 2;
@@ -127,43 +131,27 @@ final class Cluster {
             PosixOptions.DEFAULT
                 .withWriteBack(writeBack)
                 .withGrace(Duration.ofSeconds(i % 2 * 30L));
-        Workload load =
-            new Workload(
-                "c" + i + "s", model, plan.policies(), new Random(plan.seed() + i), counts);
-        loads.add(load);
+        Workload load = newLoad.apply("c" + i + "s", new Random(plan.seed() + i));
         works.add(
             (fs, world) -> load.share(writeBack ? trees::step : sharing::step, options, fs, world));
       }
       if (plan.takesSnapshots()) {
-        Workload load =
-            new Workload(
-                "c" + i + "a", model, plan.policies(), new Random(random.nextLong()), counts);
-        loads.add(load);
+        Workload load = newLoad.apply("c" + i + "a", new Random(random.nextLong()));
         works.add((fs, world) -> load.administer(snapshots, backups, fs, world));
       }
       if (plan.servesObjects()) {
         Random chance = new Random(plan.seed() * 31 + i);
         ObjectWorkload objects =
             new ObjectWorkload("c" + i, chance, plan.takesSnapshots() ? snapshots : null);
-        Workload load = new Workload("c" + i + "o", model, plan.policies(), chance, counts);
+        Workload load = newLoad.apply("c" + i + "o", chance);
         objectLoads.add(objects);
-        loads.add(load);
         works.add((fs, world) -> load.serveObjects(objects, fs, world));
       }
       // Half of the clients pack even a single small file.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);
-      add(
-          new ClientMachine(
-              "c" + i, config, scheduler, network, new Random(random.nextLong()), works));
+      add(client("c" + i, config, works));
     }
-    add(
-        new ClientMachine(
-            "repacker",
-            clientConfig,
-            scheduler,
-            network,
-            new Random(random.nextLong()),
-            List.of(Cluster::repack)));
+    add(client("repacker", clientConfig, List.of(Cluster::repack)));
   }
 
   /** Runs the leader's background compaction, without a minimum age for packs. */
@@ -173,13 +161,11 @@ final class Cluster {
     int rounds = 0;
     while (true) {
       try {
-        world.sleep(5_000_000_000L);
+        world.pause(5_000_000_000L);
         var _ =
             ++rounds % 2 == 0 ? repacker.round(() -> true) : restorer.restorePolicies(() -> true);
       } catch (AshlarException e) {
-        world.scheduler().trace().note(world.scheduler().nowNs(), "repacker: " + e.getMessage());
-      } catch (InterruptedException e) {
-        throw new IllegalStateException(e);
+        world.note("repacker: " + e.getMessage());
       }
     }
   }
@@ -229,13 +215,13 @@ final class Cluster {
 
   /** Creates a client for checks. Faults are not injected into it. */
   ClientMachine auditor(BiConsumer<AshlarFileSystem, SimWorld> work) {
+    return client("audit", clientConfig.withMasterDeadline(Duration.ofSeconds(60)), List.of(work));
+  }
+
+  private ClientMachine client(
+      String name, ClientConfig config, List<BiConsumer<AshlarFileSystem, SimWorld>> works) {
     return new ClientMachine(
-        "audit",
-        clientConfig.withMasterDeadline(Duration.ofSeconds(60)),
-        scheduler,
-        network,
-        new Random(random.nextLong()),
-        List.of(work));
+        name, config, scheduler, network, new Random(random.nextLong()), works);
   }
 
   private void arrived(String machine) {
@@ -299,7 +285,7 @@ final class Cluster {
 
   /** Injects a fault now. */
   void inject(Fault f) {
-    scheduler.trace().note(scheduler.nowNs(), "FAULT " + f);
+    scheduler.note("FAULT " + f);
     Machine m = machines.get(f.target());
     // Damage only one disk of a server per round: the others may hold blocks of the same chunk.
     ServerMachine.@Nullable DiskSlot slot =
@@ -475,7 +461,7 @@ final class Cluster {
       for (ServerMachine.DiskSlot b : s.slots()) {
         String failure = b.failure();
         if (!failure.isEmpty()) {
-          scheduler.trace().note(scheduler.nowNs(), s.name() + " has a failed disk: " + failure);
+          scheduler.note(s.name() + " has a failed disk: " + failure);
           if (replaceDisks) {
             b.wipe();
           } else {

@@ -44,7 +44,7 @@ final class DeepTreeDrill {
       throw new Violation("A pack of files in deep directories is refused");
     }
     fs.snapshots().delete(chain[1], "top");
-    Workload.pause(world, CLEANUP_NS);
+    world.pause(CLEANUP_NS);
     for (int i = 0; i < WIDTH; i++) {
       if (!fs.readdir(fs.snapshots().get(leaves[i], "leaf").root(), "", 1).entries().isEmpty()) {
         throw new Violation("Removing a snapshot has changed an older one");

@@ -55,7 +55,7 @@ final class FileEditor {
     }
     verify();
     if (random.nextInt(16) == 0) {
-      Workload.pause(world, random.nextInt(20) * 1_000_000_000L);
+      world.pause(random.nextInt(20) * 1_000_000_000L);
     }
     switch (random.nextInt(6)) {
       case 0 -> {
@@ -94,10 +94,10 @@ final class FileEditor {
         case 0 -> world.startLight("reader", this::readAsAnotherClient);
         case 1 -> {
           readAsAnotherClient();
-          Workload.pause(world, random.nextLong(1_500_000_000L));
+          world.pause(random.nextLong(1_500_000_000L));
         }
         case 2 -> verify();
-        case 3 -> Workload.pause(world, random.nextLong(3_000_000_000L));
+        case 3 -> world.pause(random.nextLong(3_000_000_000L));
         case 4 -> punchNow();
         default -> {}
       }
@@ -115,17 +115,13 @@ final class FileEditor {
   }
 
   private void readAsAnotherClient() {
-    long startNs = world.scheduler().nowNs();
+    long startNs = world.nowNs();
     try (FileReader reader = fs.reader(history.path())) {
       ByteBuffer content = ByteBuffer.allocate(Math.toIntExact(reader.size()));
       var _ = reader.read(0, content);
-      history.read(
-          content.array(), startNs, world.scheduler().nowNs(), "a reader beside the writer");
+      history.read(content.array(), startNs, world.nowNs(), "a reader beside the writer");
     } catch (AshlarException e) {
-      world
-          .scheduler()
-          .trace()
-          .note(world.scheduler().nowNs(), "reading " + history.path() + ": " + e.getMessage());
+      world.note("reading " + history.path() + ": " + e.getMessage());
     }
   }
 
@@ -174,14 +170,14 @@ final class FileEditor {
 
   private void cloneRange(int from, int to, int length) throws AshlarException {
     expect(to, Arrays.copyOfRange(expected, from, from + length));
-    int version = history.begin(expected.clone(), world.scheduler().nowNs());
+    int version = history.begin(expected.clone(), world.nowNs());
     fs.cloneRange(handle.inode(), from, handle, to, length);
-    history.done(version, world.scheduler().nowNs());
+    history.done(version, world.nowNs());
   }
 
   /** After a failure the changes must still be there for a second fsync. */
   private void publish(Workload.Change commit) throws AshlarException {
-    int version = history.begin(expected.clone(), world.scheduler().nowNs());
+    int version = history.begin(expected.clone(), world.nowNs());
     try {
       commit.make();
     } catch (AshlarException e) {
@@ -190,7 +186,7 @@ final class FileEditor {
       }
       fs.fsync(handle);
     }
-    history.done(version, world.scheduler().nowNs());
+    history.done(version, world.nowNs());
   }
 
   private void verify() throws AshlarException {

@@ -166,9 +166,7 @@ final class HealthAudit {
             .filter(server -> lost.stream().anyMatch(disk -> disk.host().equals(server.name())))
             .toList();
     boolean closePorts = cluster.servers().size() > 1 && random.nextInt(3) == 0;
-    scheduler
-        .trace()
-        .note(scheduler.nowNs(), "DRILL: " + lostNames + (closePorts ? " unreachable" : " off"));
+    scheduler.note("DRILL: " + lostNames + (closePorts ? " unreachable" : " off"));
     victims.forEach(
         closePorts ? server -> server.portClosed(true) : server -> server.crash(true, -1));
     if (harmless) {

@@ -33,23 +33,18 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the disks of a cluster that has had time to heal: every committed block is present and
  * intact, no other block exists, and space is accounted for.
  */
-final class Invariants {
+record Invariants(Cluster cluster) {
   /** Headers of segments being written, which the store does not count. */
   private static final int UNCOUNTED = 64 << 10;
 
-  private final Cluster cluster;
-
   private record Place(long disk, BlockKey block) {}
-
-  Invariants(Cluster cluster) {
-    this.cluster = cluster;
-  }
 
   /** All files, each listed once per policy that it has chunks of, with that policy. */
   static List<MasterReply.FileChunks> files(AshlarFileSystem fs) throws AshlarException {
@@ -111,7 +106,12 @@ final class Invariants {
       }
     }
     String fault = pinnedBlocks(needed);
-    return fault != null ? fault : checkUnreferenced(needed);
+    for (ServerMachine s : cluster.servers()) {
+      for (ServerMachine.DiskSlot b : s.slots()) {
+        fault = fault != null ? fault : checkUnreferenced(s.name(), b, needed);
+      }
+    }
+    return fault;
   }
 
   /** Finds the blocks of the chunks that only backups refer to. */
@@ -208,13 +208,10 @@ final class Invariants {
         }
       }
     }
-    Set<String> paths = new TreeSet<>();
-    for (MasterReply.FileChunks f : files) {
-      if (inodes.contains(f.attr().inode())) {
-        paths.add(f.path());
-      }
-    }
-    return paths;
+    return files.stream()
+        .filter(f -> inodes.contains(f.attr().inode()))
+        .map(MasterReply.FileChunks::path)
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   /** Returns the place of an intact copy of a block, or null. */
@@ -240,25 +237,10 @@ final class Invariants {
   }
 
   /** Looks for unreferenced blocks and unaccounted disk space. */
-  private @Nullable String checkUnreferenced(Set<Place> needed) {
-    for (ServerMachine s : cluster.servers()) {
-      for (ServerMachine.DiskSlot b : s.slots()) {
-        String fault = checkUnreferenced(s.name(), b, needed);
-        if (fault != null) {
-          return fault;
-        }
-      }
-    }
-    return null;
-  }
-
   private static @Nullable String checkUnreferenced(
       String server, ServerMachine.DiskSlot slot, Set<Place> needed) {
-    BlockStore store = slot.store();
+    BlockStore store = Objects.requireNonNull(slot.store());
     try {
-      if (store == null) {
-        return server + " does not serve all its disks";
-      }
       for (BlockEntry e : store.list(null, 10_000).blocks()) {
         if (!needed.contains(new Place(store.diskId(), e.block()))) {
           return e.block() + " on " + server + " is needed by nobody";

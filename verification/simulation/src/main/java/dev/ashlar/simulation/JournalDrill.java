@@ -103,7 +103,7 @@ final class JournalDrill {
         host.crash(true, -1);
       }
     }
-    scheduler.trace().note(scheduler.nowNs(), "JOURNAL DRILL: " + disksLeft + " disks are left");
+    scheduler.note("JOURNAL DRILL: " + disksLeft + " disks are left");
   }
 
   private boolean readAndRemove(AshlarFileSystem fs, SimWorld world) throws AshlarException {
@@ -119,7 +119,7 @@ final class JournalDrill {
         if (e.code() != ErrorCode.DATA_AWAY || attempt == 30) {
           throw e;
         }
-        Workload.pause(world, 2 * SECOND); // the surviving host is rebooting
+        world.pause(2 * SECOND); // the surviving host is rebooting
       }
     }
   }

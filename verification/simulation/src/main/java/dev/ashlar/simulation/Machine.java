@@ -49,7 +49,7 @@ abstract class Machine {
     }
     SimProcess l = new SimProcess(scheduler, name);
     process = l;
-    scheduler.trace().note(scheduler.nowNs(), name + " starts");
+    scheduler.note(name + " starts");
     run(new SimWorld(scheduler, l, clock, random.nextLong()));
   }
 
@@ -73,7 +73,7 @@ abstract class Machine {
       return;
     }
     process = null;
-    scheduler.trace().note(scheduler.nowNs(), name + (power ? " loses power" : " is killed"));
+    scheduler.note(name + (power ? " loses power" : " is killed"));
     try {
       l.kill();
     } finally {

@@ -49,19 +49,16 @@ final class MasterMachine extends Machine {
     startedBefore = true;
     if (slow) {
       long ns = random().nextLong(LONGEST_START_NS);
-      var _ = world.start(name() + "-start", () -> begin(m, world, ns));
+      var _ =
+          world.start(
+              name() + "-start",
+              () -> {
+                world.pause(ns);
+                begin(m, world);
+              });
     } else {
       begin(m, world);
     }
-  }
-
-  private void begin(EmbeddedMaster m, SimWorld world, long afterNs) {
-    try {
-      world.sleep(afterNs);
-    } catch (InterruptedException e) {
-      throw new IllegalStateException(e);
-    }
-    begin(m, world);
   }
 
   private void begin(EmbeddedMaster m, SimWorld world) {

@@ -105,10 +105,7 @@ final class ObjectWorkload {
     Bucket bucket = buckets.getLast();
     String key = pick(KEYS);
     int roll = random.nextInt(20);
-    world
-        .scheduler()
-        .trace()
-        .note(world.scheduler().nowNs(), "object step " + roll + " on " + bucket.name + "/" + key);
+    world.note("object step " + roll + " on " + bucket.name + "/" + key);
     if (roll < 9) {
       put(fs, bucket, key);
     } else if (roll < 16) {

@@ -95,9 +95,7 @@ final class Operator {
 
   private boolean send(String command, List<String> arguments, long limitNs) {
     String answer = auditor.runJob((fs, _) -> fs.admin().administer(command, arguments), limitNs);
-    scheduler
-        .trace()
-        .note(scheduler.nowNs(), "OPERATOR " + command + " " + arguments + ": " + answer);
+    scheduler.note("OPERATOR " + command + " " + arguments + ": " + answer);
     return answer != null;
   }
 }

@@ -27,7 +27,10 @@ record Plan(
     boolean catastrophe,
     List<Fault> faults) {
   private static final long S = 1_000_000_000L;
-  private static final long WINDOW_NS = 60 * S;
+
+  /** The length of the part of a round in which faults start. */
+  static final long WINDOW_NS = 60 * S;
+
   private static final List<List<String>> POLICIES =
       List.of(
           List.of("rs-2-1-16k", "rs-2-1-16k-32k"),
@@ -94,11 +97,6 @@ record Plan(
   /** Whether clients also do the work of an S3 gateway. */
   boolean servesObjects() {
     return seed % 5 != 0;
-  }
-
-  /** The length of the part of a round in which faults start. */
-  static long windowNs() {
-    return WINDOW_NS;
   }
 
   private static Fault operation(int round, Fault.Kind kind, int target, Random random) {

@@ -33,8 +33,8 @@ final class QuotaWorkload {
     long directory = fs.resolve(model.randomDirectory(world.random()) + "/").attr().inode();
     boolean roomy = world.random().nextBoolean(); // then writers reserve bytes instead of failing
     fs.quotas().set(directory, roomy ? ROOMY_BYTES : 1, roomy ? 0 : world.random().nextInt(2));
-    world.scheduler().trace().note(world.scheduler().nowNs(), "quota on directory " + directory);
-    Workload.pause(world, world.random().nextLong(roomy ? 10_000_000_000L : 2_000_000_000L));
+    world.note("quota on directory " + directory);
+    world.pause(world.random().nextLong(roomy ? 10_000_000_000L : 2_000_000_000L));
     var _ = removeAll(fs);
   }
 

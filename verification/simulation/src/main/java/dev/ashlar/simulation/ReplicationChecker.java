@@ -1,7 +1,6 @@
 package dev.ashlar.simulation;
 
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -47,8 +46,7 @@ final class ReplicationChecker {
     }
   }
 
-  void applied(
-      String master, long index, RaftDisk.Entry entry, List<byte[]> replies, WriteTxn txn) {
+  void applied(String master, long index, RaftDisk.Entry entry, List<byte[]> replies) {
     long hash = entry.term() * 31 + entry.timeNs();
     for (byte[] c : entry.commands()) {
       hash = hash * 1_000_003 + Arrays.hashCode(c);

@@ -35,6 +35,11 @@ final class Scheduler {
     return trace;
   }
 
+  /** Adds an event with a description to the trace. */
+  void note(String message) {
+    trace.note(nowNs, message);
+  }
+
   /** The time since the start of the simulation. */
   long nowNs() {
     return nowNs;

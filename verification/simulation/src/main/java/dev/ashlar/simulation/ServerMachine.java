@@ -160,7 +160,7 @@ final class ServerMachine extends Machine {
     try {
       var _ = ChunkServer.start(config, new SimOutside(world));
     } catch (IOException e) {
-      scheduler().trace().note(scheduler().nowNs(), name() + " does not start: " + e.getMessage());
+      scheduler().note(name() + " does not start: " + e.getMessage());
       crash(false, -1);
     }
   }

@@ -89,7 +89,7 @@ final class SharingWorkload {
   }
 
   private static void hesitate(SimWorld world) {
-    Workload.pause(world, world.random().nextLong(1_000_000_000));
+    world.pause(world.random().nextLong(1_000_000_000));
   }
 
   private static void acknowledge(
@@ -97,10 +97,7 @@ final class SharingWorkload {
       throws AshlarException {
     file.force();
     String place = "offset " + offset + " of shared file " + file.inode();
-    world
-        .scheduler()
-        .trace()
-        .note(world.scheduler().nowNs(), "record " + record + " is at " + place);
+    world.note("record " + record + " is at " + place);
     if (records.put(offset, record) != null) {
       throw new Violation("Two writes were acknowledged at " + place);
     }

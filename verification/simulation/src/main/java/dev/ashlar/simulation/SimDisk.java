@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  * checkpoint, and its active faults.
  */
 final class SimDisk {
-  private static final int SECTOR = 512;
 
   /** One in this many power cuts loses the index, and another tears its last checkpoint. */
   private static final int INDEX_FAULT_ONE_IN = 8;
@@ -226,25 +226,15 @@ final class SimDisk {
     return true;
   }
 
-  /** Which of the 512-byte sectors of some unsynced writes reach the media. */
-  Sectors sectors() {
+  /** Decides for one unsynced sector after another whether it reaches the media. */
+  BooleanSupplier sectors() {
     Torn torn = Torn.values()[random.nextInt(Torn.values().length)];
-    return (from, to) ->
+    return () ->
         switch (torn) {
           case NOTHING -> false;
           case ALL -> true;
           case HALF -> random.nextBoolean();
           case MOST -> random.nextInt(8) > 0;
         };
-  }
-
-  /** Decides which sectors survive a power cut. */
-  interface Sectors {
-    boolean keep(long from, long to);
-
-    /** End of the sector that holds this position. */
-    static long end(long position) {
-      return (position / SECTOR + 1) * SECTOR;
-    }
   }
 }

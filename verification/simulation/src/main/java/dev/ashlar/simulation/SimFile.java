@@ -8,10 +8,12 @@ import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 
 /** A simulated file: its content in the page cache, and an undo log back to the state on media. */
 final class SimFile {
   private static final int PAGE = 4096;
+  private static final int SECTOR = 512;
 
   /**
    * A change since the last sync.
@@ -179,10 +181,10 @@ final class SimFile {
       return;
     }
     undoAll();
-    SimDisk.Sectors sectors = disk.sectors();
+    BooleanSupplier sectors = disk.sectors();
     for (Change c : unsynced) {
       if (c.sizeAfter < c.sizeBefore) {
-        if (sectors.keep(c.position, c.position + 1L) && c.position < size) {
+        if (sectors.getAsBoolean() && c.position < size) {
           Arrays.fill(data, c.position, size, (byte) 0);
           size = c.position;
         }
@@ -193,10 +195,10 @@ final class SimFile {
     unsynced.clear();
   }
 
-  private void applyTornWrite(Change c, SimDisk.Sectors sectors) {
+  private void applyTornWrite(Change c, BooleanSupplier sectors) {
     for (int from = 0; from < c.after.length; ) {
-      int to = (int) Math.min(c.after.length, SimDisk.Sectors.end(c.position + from) - c.position);
-      if (sectors.keep(c.position + from, c.position + to)) {
+      int to = Math.min(c.after.length, from + SECTOR - (c.position + from) % SECTOR);
+      if (sectors.getAsBoolean()) {
         put(c.position, c.after, from, to);
       }
       from = to;

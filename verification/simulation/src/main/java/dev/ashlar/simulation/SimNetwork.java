@@ -160,12 +160,11 @@ final class SimNetwork {
     scheduler.after(
         timeout.toNanos(),
         () -> call.lost(call.requestName + " to " + address + " was not answered"));
-    String to = machine(address);
     if (bytes.length > 0 || random.nextInt(8) == 0) {
       remember(packet);
     }
     for (int copies = random.nextDouble() < faults.duplicate() ? 2 : 1; copies > 0; copies--) {
-      long ns = delayNs(from, to);
+      long ns = delayNs(from, machine(address));
       if (ns >= 0) {
         Call delivery = copies == 1 ? call : new Call(null, packet, call.requestName);
         scheduler.after(ns, () -> arrive(delivery));

@@ -121,7 +121,7 @@ final class SimRaft implements Replicator {
               if (world.process().dead()) {
                 return;
               }
-              long pause = world.process().pausedUntilNs() - world.scheduler().nowNs();
+              long pause = world.process().pausedUntilNs() - world.nowNs();
               if (pause > 0) {
                 later(pause, action);
               } else {
@@ -404,7 +404,7 @@ final class SimRaft implements Replicator {
       for (byte[] command : entry.commands()) {
         replies.add(disk.applier.apply(txn, entry.timeNs(), command));
       }
-      agreement.applied(name, index, entry, replies, txn);
+      agreement.applied(name, index, entry, replies);
       txn.setApplied(new Applied(entry.term(), index));
       txn.commit();
     }

@@ -9,14 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Sends the requests of one process through the simulated network. */
-final class SimSender implements ChunkServerEnvironment.Sender {
-  private final SimNetwork network;
-  private final SimWorld world;
-
-  SimSender(SimNetwork network, SimWorld world) {
-    this.network = network;
-    this.world = world;
-  }
+record SimSender(SimNetwork network, SimWorld world) implements ChunkServerEnvironment.Sender {
 
   @Override
   public CompletableFuture<RpcReply> send(

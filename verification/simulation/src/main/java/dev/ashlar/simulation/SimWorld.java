@@ -35,6 +35,24 @@ final class SimWorld implements World {
     return scheduler;
   }
 
+  /** The true time, which this process's clock only approximates. */
+  long nowNs() {
+    return scheduler.nowNs();
+  }
+
+  void note(String message) {
+    scheduler.note(message);
+  }
+
+  /** Sleeps in a thread that nothing interrupts. */
+  void pause(long ns) {
+    try {
+      sleep(ns);
+    } catch (InterruptedException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
   @Override
   public long nanoTime() {
     return clock.nanoTime();

@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -134,19 +135,14 @@ final class Simulation {
     if (plan.catastrophe()) {
       catastrophe();
     } else if (plan.takesSnapshots()) {
-      cluster.loads().forEach(l -> l.setPaused(true));
-      await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
+      pauseClients();
       new LockDrill(cluster, scheduler, auditor, new Random(plan.seed())).run();
     }
   }
 
-  private interface Condition {
-    boolean holds();
-  }
-
-  private void await(String description, long limitNs, Condition condition) {
+  private void await(String description, long limitNs, BooleanSupplier condition) {
     long until = scheduler.nowNs() + limitNs;
-    while (!condition.holds()) {
+    while (!condition.getAsBoolean()) {
       if (scheduler.nowNs() > until) {
         throw new Violation("There is no end to waiting for " + description);
       }
@@ -166,29 +162,25 @@ final class Simulation {
           });
     }
     boolean damage = faults.stream().anyMatch(f -> f.kind().damage());
-    pass(scheduler.nowNs() + Plan.windowNs() + S, damage);
+    pass(scheduler.nowNs() + Plan.WINDOW_NS + S, damage);
     for (Fault f : faults) {
       if (f.kind() == Fault.Kind.OUTAGE) {
         pass(startNs + f.atNs() + f.forNs() + S, damage);
       }
     }
-    trace.note(scheduler.nowNs(), "CALM after round " + round);
+    scheduler.note("CALM after round " + round);
     cluster.clearFaults();
     boolean replace = faults.stream().anyMatch(f -> f.kind().damage() && f.a() % 2 == 0);
     for (int i = 0; i < 15; i++) {
       cluster.repairMachines(replace);
       scheduler.runUntil(scheduler.nowNs() + 2 * S);
     }
-    cluster.loads().forEach(l -> l.setPaused(true));
-    await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
+    pauseClients();
     if (faults.stream().anyMatch(f -> f.kind().silent())) {
       scheduler.runUntil(scheduler.nowNs() + Cluster.SCRUB.toNanos() * 3 / 2);
     }
     awaitHealed(replace);
-    Integer bad = auditor.runJob((fs, world) -> checks.readAll(fs, world, true), 600 * S);
-    if (bad == null || bad > 0) {
-      throw new Violation("Not everything can be read though all is well: " + bad);
-    }
+    require("read all files", checks::readAll);
     require("read the snapshots", cluster.snapshots()::verifyAll);
     cluster
         .objectLoads()
@@ -197,9 +189,7 @@ final class Simulation {
     if (plan.takesSnapshots()) {
       require("pin a backup", cluster.backups()::backUp);
     }
-    if (auditor.runJob((fs, world) -> checks.write(fs, world), 120 * S) == null) {
-      throw new Violation("Nothing can be written though all is well");
-    }
+    require("write though all is well", 120 * S, checks::write);
     if (round == plan.seed() % plan.rounds()) {
       health.drill(checks);
       awaitHealed(replace);
@@ -213,6 +203,19 @@ final class Simulation {
       awaitHealed(replace);
     }
     cluster.loads().forEach(l -> l.setPaused(false));
+  }
+
+  private <T> T require(String action, long limitNs, AuditClient.Job<T> job) {
+    T result = auditor.runJob(job, limitNs);
+    if (result == null) {
+      throw new Violation("The cluster fails to " + action);
+    }
+    return result;
+  }
+
+  private void pauseClients() {
+    cluster.loads().forEach(l -> l.setPaused(true));
+    await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
   }
 
   private void require(String action, AuditClient.Job<Boolean> job) {
@@ -255,31 +258,22 @@ final class Simulation {
    * lost ones must be reported.
    */
   private void catastrophe() {
-    cluster.loads().forEach(l -> l.setPaused(true));
-    await("the clients", 600 * S, () -> cluster.loads().stream().noneMatch(Workload::busy));
+    pauseClients();
     int servers = plan.policies().stream().mapToInt(Policy::m).max().orElse(0) + 1;
-    trace.note(scheduler.nowNs(), "CATASTROPHE: " + servers + " disks are lost");
+    scheduler.note("CATASTROPHE: " + servers + " disks are lost");
     cluster.destroyServers(servers);
     scheduler.runUntil(scheduler.nowNs() + 300 * S);
-    ClusterStatus status = auditor.runJob((fs, world) -> fs.admin().status(), 60 * S);
-    if (status == null) {
-      throw new Violation("The masters do not answer after a catastrophe");
-    }
+    ClusterStatus status =
+        require("answer after a catastrophe", 60 * S, (fs, _) -> fs.admin().status());
     List<String> lost = status.redundancy().lostFiles();
     List<MasterReply.FileChunks> files =
-        auditor.runJob((fs, world) -> Invariants.files(fs), 60 * S);
-    if (files == null) {
-      throw new Violation("The masters do not list files after a catastrophe");
-    }
+        require("list files after a catastrophe", 60 * S, (fs, _) -> Invariants.files(fs));
     Set<String> gone = new Invariants(cluster).lost(files);
     if (!gone.containsAll(lost) || Set.copyOf(lost).size() < Math.min(gone.size(), NAMED_LOSSES)) {
       throw new Violation("Lost are " + gone + ", and the masters name " + lost);
     }
-    List<String> bad = auditor.runJob((fs, world) -> checks.unreadable(fs, world), 3_600 * S);
-    if (bad == null) {
-      throw new Violation("What is left after a catastrophe cannot be read in an hour");
-    }
-    trace.note(scheduler.nowNs(), "lost " + lost + ", unreadable " + bad);
+    List<String> bad = require("read the surviving files", 3_600 * S, checks::unreadable);
+    scheduler.note("lost " + lost + ", unreadable " + bad);
     for (String b : bad) {
       if (!gone.contains(b)) {
         throw new Violation(b + " cannot be read and is not among the lost files: " + gone);

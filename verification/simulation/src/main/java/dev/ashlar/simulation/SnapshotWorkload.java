@@ -63,7 +63,7 @@ final class SnapshotWorkload {
     }
 
     boolean mayBeGone(SimWorld world) {
-      return deletionBegun && world.scheduler().nowNs() >= lockedUntilNs;
+      return deletionBegun && world.nowNs() >= lockedUntilNs;
     }
   }
 
@@ -98,7 +98,7 @@ final class SnapshotWorkload {
   boolean deleteAll(AshlarFileSystem fs, SimWorld world) throws AshlarException {
     for (Snapshot snapshot : list(fs, world)) {
       while (!delete(fs, world, snapshot)) {
-        Workload.pause(world, LOCK.toNanos() / 10);
+        world.pause(LOCK.toNanos() / 10);
       }
     }
     return true;
@@ -110,11 +110,9 @@ final class SnapshotWorkload {
 
   /** The list also reveals the snapshots whose creation had an unknown outcome. */
   private List<Snapshot> list(AshlarFileSystem fs, SimWorld world) throws AshlarException {
-    long fromNs = world.scheduler().nowNs();
+    long fromNs = world.nowNs();
     List<Snapshot> all = fs.snapshots().list(0);
-    all.stream()
-        .map(this::taken)
-        .forEach(t -> t.existedNs = Math.min(t.existedNs, world.scheduler().nowNs()));
+    all.stream().map(this::taken).forEach(t -> t.existedNs = Math.min(t.existedNs, world.nowNs()));
     byName.forEach((name, taken) -> {
       boolean listed = all.stream().anyMatch(snapshot -> snapshot.name().equals(name));
       if (listed ? taken.deletedNs < fromNs : taken.existedNs < fromNs && !taken.mayBeGone(world)) {
@@ -135,18 +133,12 @@ final class SnapshotWorkload {
     long inode = fs.resolve(directory + "/").attr().inode();
     String name = "s" + byName.size();
     Taken taken =
-        new Taken(
-            directory,
-            world.scheduler().nowNs(),
-            directory.isEmpty() ? trees.snapshotCheck() : _ -> {});
+        new Taken(directory, world.nowNs(), directory.isEmpty() ? trees.snapshotCheck() : _ -> {});
     taken.lockedUntilNs = taken.begunNs + lock.toNanos() * 88 / 100; // clocks also drift
     byName.put(name, taken);
     Snapshot snapshot = fs.snapshots().create(inode, name, lock);
-    taken.existedNs = Math.min(taken.existedNs, world.scheduler().nowNs());
-    world
-        .scheduler()
-        .trace()
-        .note(world.scheduler().nowNs(), "created snapshot " + directory + "/@" + name);
+    taken.existedNs = Math.min(taken.existedNs, world.nowNs());
+    world.note("created snapshot " + directory + "/@" + name);
     return snapshot;
   }
 
@@ -165,11 +157,8 @@ final class SnapshotWorkload {
     if (!taken(snapshot).mayBeGone(world)) {
       throw new Violation("Snapshot " + snapshot.name() + " was deleted while it was locked");
     }
-    taken(snapshot).deletedNs = world.scheduler().nowNs();
-    world
-        .scheduler()
-        .trace()
-        .note(world.scheduler().nowNs(), "deleted snapshot " + snapshot.name());
+    taken(snapshot).deletedNs = world.nowNs();
+    world.note("deleted snapshot " + snapshot.name());
     return true;
   }
 

@@ -52,7 +52,7 @@ final class UpgradeScenario {
   }
 
   void schedule() {
-    scheduler.after(new SplittableRandom(seed).nextLong(Plan.windowNs()), this::raise);
+    scheduler.after(new SplittableRandom(seed).nextLong(Plan.WINDOW_NS), this::raise);
   }
 
   private void raise() {
@@ -62,7 +62,7 @@ final class UpgradeScenario {
       if (holds(leader, t -> t.level() == FeatureLevel.LATEST)) {
         return;
       }
-      scheduler.trace().note(scheduler.nowNs(), "UPGRADE");
+      scheduler.note("UPGRADE");
       var _ =
           raft.propose(
               RecordCodec.encodeTagged(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST)));

@@ -72,9 +72,9 @@ final class Workload {
     // Abandon the paths whose last change a crashed process left with an unknown outcome.
     own.removeIf(NameHistory::outcomeUnknown);
     busy = false;
-    Attr root = directory(fs, world);
+    Attr root = directory(fs, world, "/" + owner);
     while (true) {
-      pause(world, 20_000_000L + random.nextInt(700_000_000));
+      world.pause(20_000_000L + random.nextInt(700_000_000));
       if (!paused) {
         busy = true;
         step(fs, world, root);
@@ -118,7 +118,7 @@ final class Workload {
   private void repeat(String operation, Change step, SimWorld world) {
     while (true) {
       busy = false;
-      pause(world, random.nextInt(2_000_000_000));
+      world.pause(random.nextInt(2_000_000_000));
       if (!paused) {
         busy = true;
         try {
@@ -130,43 +130,23 @@ final class Workload {
     }
   }
 
-  static void pause(SimWorld world, long ns) {
-    try {
-      world.sleep(ns);
-    } catch (InterruptedException e) {
-      throw new IllegalStateException(e);
-    }
-  }
-
-  private Attr directory(AshlarFileSystem fs, SimWorld world) {
-    return directory(fs, world, "/" + owner);
-  }
-
   private Attr directory(AshlarFileSystem fs, SimWorld world, String path) {
     while (true) {
       try {
         return fs.mkdirs(path, 0755);
       } catch (AshlarException e) {
         note(world, "mkdirs", e);
-        pause(world, 1_000_000_000);
+        world.pause(1_000_000_000);
       }
     }
   }
 
   private void note(SimWorld world, String operation, AshlarException e) {
     counts.failed++;
-    trace(world, owner + " " + operation + ": " + e.code() + " " + e.getMessage());
+    world.note(owner + " " + operation + ": " + e.code() + " " + e.getMessage());
     if (e.code() == ErrorCode.INTERNAL) {
       throw new Violation(owner + " " + operation + " met a bug: " + e.getMessage(), e);
     }
-  }
-
-  private static void trace(SimWorld world, String operation) {
-    world.scheduler().trace().note(world.scheduler().nowNs(), operation);
-  }
-
-  private static long now(SimWorld world) {
-    return world.scheduler().nowNs();
   }
 
   private void step(AshlarFileSystem fs, SimWorld world, Attr dir) {
@@ -239,7 +219,7 @@ final class Workload {
       do {
         editor.edit();
         counts.writes++;
-        trace(world, owner + " edited " + n.path());
+        world.note(owner + " edited " + n.path());
       } while (random.nextInt(3) == 0);
     } catch (AshlarException e) {
       note(world, "edit " + n.path(), e);
@@ -283,12 +263,12 @@ final class Workload {
   /** Returns whether the outcome is known. */
   private boolean change(
       SimWorld world, NameHistory n, byte @Nullable [] content, String operation, Change change) {
-    int version = n.begin(content, now(world));
+    int version = n.begin(content, world.nowNs());
     try {
       change.make();
-      n.done(version, now(world));
+      n.done(version, world.nowNs());
       counts.writes++;
-      trace(world, owner + " " + operation + " " + n.path() + " is version " + version);
+      world.note(owner + " " + operation + " " + n.path() + " is version " + version);
       return true;
     } catch (AshlarException e) {
       note(world, operation + " " + n.path() + " version " + version, e);
@@ -371,7 +351,7 @@ final class Workload {
                   w.write(ByteBuffer.wrap(content, at, part));
                   at += part;
                   if (random.nextInt(32) == 0) {
-                    pause(world, random.nextInt(20) * 1_000_000_000L);
+                    world.pause(random.nextInt(20) * 1_000_000_000L);
                   }
                 }
                 w.commit();
@@ -395,7 +375,7 @@ final class Workload {
       return;
     }
     byte[] piece = Content.of(model.stamp(), 1 + random.nextInt(60_000));
-    int version = n.begin(Content.join(before, piece), now(world));
+    int version = n.begin(Content.join(before, piece), world.nowNs());
     FileHandle h;
     try {
       h = fs.open(inode(fs, n.path()), OpenMode.WRITE);
@@ -411,9 +391,9 @@ final class Workload {
       }
       fs.append(h, ByteBuffer.wrap(piece));
       fs.release(h);
-      n.done(version, now(world));
+      n.done(version, world.nowNs());
       counts.writes++;
-      trace(world, owner + " append " + n.path() + " is version " + version);
+      world.note(owner + " append " + n.path() + " is version " + version);
     } catch (AshlarException e) {
       note(world, "append " + n.path() + " version " + version, e);
       own.remove(n);
@@ -470,20 +450,20 @@ final class Workload {
     NameHistory to = other == n || random.nextInt(3) == 0 ? fresh() : other;
     boolean taken = !to.outcomeUnknown() && !to.absent();
     boolean noReplace = random.nextInt(4) == 0;
-    int gone = n.begin(null, now(world));
-    int there = to.begin(content, now(world));
+    int gone = n.begin(null, world.nowNs());
+    int there = to.begin(content, world.nowNs());
     try {
       fs.rename(dir.inode(), last(n), dir.inode(), last(to), noReplace, false);
       if (taken && noReplace) {
         throw new Violation("A rename replaced " + to.path() + ", which it was told not to");
       }
-      n.done(gone, now(world));
-      to.done(there, now(world));
+      n.done(gone, world.nowNs());
+      to.done(there, world.nowNs());
       own.remove(n);
       own.remove(to);
       own.add(to);
       counts.writes++;
-      trace(world, owner + " rename " + n.path() + (taken ? " over " : " ") + to.path());
+      world.note(owner + " rename " + n.path() + (taken ? " over " : " ") + to.path());
     } catch (AshlarException e) {
       note(world, "rename " + n.path(), e);
       if (settle(n, gone, e)) {
@@ -520,12 +500,12 @@ final class Workload {
     try {
       fs.append(h, ByteBuffer.wrap(piece));
       if (random.nextInt(4) == 0) {
-        pause(world, random.nextInt(20) * 1_000_000_000L);
+        world.pause(random.nextInt(20) * 1_000_000_000L);
       }
       var _ = fs.fsync(h);
-      s.done(piece, now(world));
+      s.done(piece, world.nowNs());
       counts.writes++;
-      trace(world, owner + " appended to " + s.path());
+      world.note(owner + " appended to " + s.path());
     } catch (AshlarException e) {
       note(world, "append " + s.path(), e);
     }
@@ -537,14 +517,17 @@ final class Workload {
     if (s == null) {
       return;
     }
-    long from = now(world);
     try {
-      byte[] content = all(fs, world, inode(fs, s.path()));
-      s.read(content, from, now(world), owner);
+      read(fs, world, s);
       counts.reads++;
     } catch (AshlarException e) {
       note(world, "read " + s.path(), e);
     }
+  }
+
+  private void read(AshlarFileSystem fs, SimWorld world, SharedHistory s) throws AshlarException {
+    long from = world.nowNs();
+    s.read(all(fs, world, inode(fs, s.path())), from, world.nowNs(), owner);
   }
 
   /**
@@ -554,13 +537,13 @@ final class Workload {
    * @return whether it could be read
    */
   boolean read(AshlarFileSystem fs, SimWorld world, NameHistory n, boolean must) {
-    long from = now(world);
+    long from = world.nowNs();
     MasterReply.Resolved found;
     try {
       found = fs.resolve(n.path());
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.NOT_FOUND) {
-        n.read(null, from, now(world), owner);
+        n.read(null, from, world.nowNs(), owner);
         counts.reads++;
         return true;
       }
@@ -568,7 +551,7 @@ final class Workload {
     }
     try {
       byte[] content = all(fs, world, found.attr().inode());
-      n.read(content, from, now(world), owner);
+      n.read(content, from, world.nowNs(), owner);
       counts.reads++;
       return true;
     } catch (AshlarException e) {
@@ -601,32 +584,26 @@ final class Workload {
         }
         into.position(into.position() + n);
         if (pauses-- > 0) {
-          pause(world, random.nextInt(8) * 1_000_000_000L); // others replace the file meanwhile
+          world.pause(random.nextInt(8) * 1_000_000_000L); // others replace the file meanwhile
         }
       }
       return into.array();
     }
   }
 
-  /** Reads the files of all clients. Returns the number of unreadable ones. */
-  int readAll(AshlarFileSystem fs, SimWorld world, boolean must) {
-    int bad = 0;
+  /** Reads the files of all clients, which must all be readable. */
+  boolean readAll(AshlarFileSystem fs, SimWorld world) {
     for (NameHistory n : model.names()) {
-      bad += read(fs, world, n, must) ? 0 : 1;
+      var _ = read(fs, world, n, true);
     }
     for (SharedHistory s : model.shared()) {
-      long from = now(world);
       try {
-        s.read(all(fs, world, inode(fs, s.path())), from, now(world), owner);
+        read(fs, world, s);
       } catch (AshlarException e) {
-        bad++;
-        if (must) {
-          throw new Violation(
-              s.path() + " cannot be read though all is well: " + e.getMessage(), e);
-        }
+        throw new Violation(s.path() + " cannot be read though all is well: " + e.getMessage(), e);
       }
     }
-    return bad;
+    return true;
   }
 
   /**
@@ -639,7 +616,7 @@ final class Workload {
         byte[] piece = s.piece(model.stamp(), random.nextInt(1_000));
         fs.append(h, ByteBuffer.wrap(piece));
         fs.release(h);
-        s.done(piece, now(world));
+        s.done(piece, world.nowNs());
       } catch (AshlarException e) {
         throw new Violation(
             s.path() + " cannot be appended to though all is well: " + e.getMessage(), e);
@@ -670,9 +647,8 @@ final class Workload {
       }
     }
     for (SharedHistory s : model.shared()) {
-      long from = now(world);
       try {
-        s.read(all(fs, world, inode(fs, s.path())), from, now(world), owner);
+        read(fs, world, s);
       } catch (AshlarException e) {
         bad.add(s.path());
       }

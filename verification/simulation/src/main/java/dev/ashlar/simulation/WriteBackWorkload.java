@@ -78,14 +78,10 @@ final class WriteBackWorkload {
     String name = "tree-" + ++lastName;
     Tree tree = new Tree(posix, name, posix.mkdir(Attr.ROOT, name, 0755, ROOT).inode());
     trees.add(tree);
-    world
-        .scheduler()
-        .trace()
-        .note(
-            world.scheduler().nowNs(),
-            "tree "
-                + tree.inode
-                + (posix.isDelegated(tree.inode) ? " is delegated" : " is synchronous"));
+    world.note(
+        "tree "
+            + tree.inode
+            + (posix.isDelegated(tree.inode) ? " is delegated" : " is synchronous"));
     for (int i = 0; i < MAX_OPERATIONS; i++) {
       operate(tree, "f" + (100 + i), world);
       tree.acknowledge();
@@ -93,7 +89,7 @@ final class WriteBackWorkload {
         posix.sync();
         requireDurable(tree, tree.acknowledged);
       }
-      Workload.pause(world, world.random().nextLong(150_000_000));
+      world.pause(world.random().nextLong(150_000_000));
     }
   }
 

@@ -1,7 +1,6 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.FileReader;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -103,20 +102,16 @@ final class AppendWorker extends CheckedClient {
 
   @Override
   void outcomeUnknown() {
-    FileHandle h = handle;
-    handle = null;
-    if (h != null) {
-      try {
-        files.release(h); // or the lease would last as long as this client
-      } catch (AshlarException e) {
-        // harmless: the file is not written again
-      }
+    try {
+      release(); // or the lease would last as long as this client
+    } catch (AshlarException e) {
+      // harmless: the file is not written again
     }
     next();
   }
 
   private void check(Appended file) throws IOException {
-    byte[] content = readAll(file.name);
+    byte[] content = readAll(files, files.lookup(directory(), file.name).inode());
     int at = 0;
     for (byte[] piece : file.acknowledged) {
       if (!startsAt(content, at, piece)) {
@@ -145,26 +140,10 @@ final class AppendWorker extends CheckedClient {
         && ByteBuffer.wrap(content, at, piece.length).equals(ByteBuffer.wrap(piece));
   }
 
-  private byte[] readAll(String name) throws IOException {
-    try (FileReader reader = files.reader(files.lookup(directory(), name).inode())) {
-      ByteBuffer content = ByteBuffer.allocate((int) reader.size());
-      while (content.hasRemaining()) {
-        if (reader.read(content.position(), content) < 0) {
-          throw new AssertionError(path + "/" + name + " ends early, at " + content.position());
-        }
-      }
-      return content.array();
-    }
-  }
-
   @Override
   void verifyAll(Unreadable unreadable) throws IOException {
     if (created) {
-      FileHandle h = handle;
-      handle = null;
-      if (h != null) {
-        files.release(h);
-      }
+      release();
       verify(name(), unreadable, () -> check(new Appended(name(), acknowledged, uncertain)));
     }
     for (Appended file : finished) {

@@ -17,30 +17,14 @@ import java.util.stream.Collectors;
  * must be reported, and the surviving data must be kept. No other client may use the cluster. Not
  * thread-safe.
  */
-final class BeyondTolerance {
+record BeyondTolerance(
+    TortureCluster cluster,
+    Plan plan,
+    Workload workload,
+    Health health,
+    Random random,
+    PrintStream out) {
   private static final int LISTED = 100;
-
-  private final TortureCluster cluster;
-  private final Plan plan;
-  private final Workload workload;
-  private final Health health;
-  private final Random random;
-  private final PrintStream out;
-
-  BeyondTolerance(
-      TortureCluster cluster,
-      Plan plan,
-      Workload workload,
-      Health health,
-      Random random,
-      PrintStream out) {
-    this.cluster = cluster;
-    this.plan = plan;
-    this.workload = workload;
-    this.health = health;
-    this.random = random;
-    this.out = out;
-  }
 
   private List<ServerProcess> chooseVictims() {
     List<ServerProcess> servers = new ArrayList<>(cluster.servers());

@@ -2,10 +2,13 @@ package dev.ashlar.torture;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Random;
 import java.util.Set;
@@ -145,6 +148,21 @@ public abstract class CheckedClient implements AutoCloseable {
       check.run();
     } catch (AshlarException e) {
       unreadable.file(path + "/" + name, e);
+    }
+  }
+
+  /** Reads a whole file, which must be as long as it says. */
+  static byte[] readAll(AshlarFileSystem files, long inode) throws AshlarException {
+    try (FileReader reader = files.reader(inode)) {
+      byte[] bytes = new byte[Math.toIntExact(reader.size())];
+      Arrays.fill(bytes, (byte) -1); // holes must be filled with zeros, not skipped
+      ByteBuffer content = ByteBuffer.wrap(bytes);
+      while (content.hasRemaining()) {
+        if (reader.read(content.position(), content) < 0) {
+          throw new AssertionError("Inode " + inode + " ends early, at " + content.position());
+        }
+      }
+      return bytes;
     }
   }
 

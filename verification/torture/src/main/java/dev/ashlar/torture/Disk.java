@@ -33,27 +33,24 @@ record Disk(@Nullable FaultFs layer, Path data) implements AutoCloseable {
 
   /** Releases hanging I/O, because a process that waits for it cannot exit. */
   void releaseHangs() {
-    FaultFs l = layer;
-    if (l != null) {
-      l.releaseHangs();
+    if (layer != null) {
+      layer.releaseHangs();
     }
   }
 
   /** See {@link dev.ashlar.torture.faultfs.Activity#forgetFailedSyncs}. */
   void forgetFailedSyncs() {
-    FaultFs l = layer;
-    if (l != null) {
-      l.activity().forgetFailedSyncs();
+    if (layer != null) {
+      layer.activity().forgetFailedSyncs();
     }
   }
 
   /** Drops unsynced data, if there is a fault layer. The disk must not be in use. */
   void powerCut(RandomGenerator random) throws IOException {
-    FaultFs l = layer;
-    if (l != null) {
-      l.powerCut(random.nextInt(3) == 0 ? PowerCut.LOSE_ALL : PowerCut.LOSE_SOME, random);
-      imitateReboot(l.lower());
-      l.powerOn();
+    if (layer != null) {
+      layer.powerCut(random.nextInt(3) == 0 ? PowerCut.LOSE_ALL : PowerCut.LOSE_SOME, random);
+      imitateReboot(layer.lower());
+      layer.powerOn();
     }
   }
 
@@ -74,14 +71,13 @@ record Disk(@Nullable FaultFs layer, Path data) implements AutoCloseable {
 
   /** Durably replaces the disk with an empty one without faults. The disk must not be in use. */
   void destroy() throws IOException {
-    FaultFs l = layer;
-    if (l != null) {
-      l.heal();
+    if (layer != null) {
+      layer.heal();
     }
     if (Files.exists(data)) {
       LocalFiles.delete(data);
-      if (l != null) {
-        try (FileChannel root = FileChannel.open(l.mountPoint(), StandardOpenOption.READ)) {
+      if (layer != null) {
+        try (FileChannel root = FileChannel.open(layer.mountPoint(), StandardOpenOption.READ)) {
           root.force(true); // or the next power cut would restore some files
         }
       }
@@ -90,9 +86,8 @@ record Disk(@Nullable FaultFs layer, Path data) implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    FaultFs l = layer;
-    if (l != null) {
-      l.close();
+    if (layer != null) {
+      layer.close();
     }
   }
 }

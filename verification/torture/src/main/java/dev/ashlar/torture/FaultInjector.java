@@ -14,20 +14,10 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /** Injects faults into a torture cluster, and clears them again. Not thread-safe. */
-final class FaultInjector {
+record FaultInjector(TortureCluster cluster, Workload workload, Random random) {
   private static final int MAX_FLIPS = 20;
   private static final long GRACE_NS = Duration.ofSeconds(3).toNanos();
   private static final Duration STOP_USING = Duration.ofSeconds(20);
-
-  private final TortureCluster cluster;
-  private final Workload workload;
-  private final Random random;
-
-  FaultInjector(TortureCluster cluster, Workload workload, Random random) {
-    this.cluster = cluster;
-    this.workload = workload;
-    this.random = random;
-  }
 
   /** Whether this fault can be injected into this server in the current environment. */
   boolean supports(FaultKind kind, ServerProcess m) {

@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Supplier;
 
 /** Waits for states of the cluster, as its status and fsck report them. Not thread-safe. */
 final class Health {
@@ -25,14 +24,14 @@ final class Health {
   /** The minimum number of fsck runs, however long each takes on a busy machine. */
   private static final int MIN_FSCK_RUNS = 5;
 
-  private final Supplier<AshlarFileSystem> files;
+  private final AshlarFileSystem files;
   private final Terminal terminal;
   private final int disks;
 
   /**
    * @param disks the number of disks in the cluster
    */
-  Health(Supplier<AshlarFileSystem> files, Terminal terminal, int disks) {
+  Health(AshlarFileSystem files, Terminal terminal, int disks) {
     this.files = files;
     this.terminal = terminal.unwatched();
     this.disks = disks;
@@ -49,7 +48,7 @@ final class Health {
           () -> {
             check.run();
             long elapsedMs = (System.nanoTime() - start) / 1_000_000;
-            ClusterStatus status = files.get().admin().status();
+            ClusterStatus status = status();
             last.clear();
             last.add(WaitHealthyCommand.missing(status, elapsedMs));
             last.add(notServing(status));
@@ -69,7 +68,7 @@ final class Health {
         LIMIT,
         () -> {
           check.run();
-          List<ClusterStatus.Master> masters = files.get().admin().status().masters();
+          List<ClusterStatus.Master> masters = status().masters();
           if (decided[0] < 0) {
             decided[0] = masters.stream().mapToLong(ClusterStatus.Master::applied).max().orElse(0);
           }
@@ -113,7 +112,7 @@ final class Health {
    * others.
    */
   List<Problem> fsck() throws Exception {
-    try (ClusterFsck cluster = new ClusterFsck(files.get());
+    try (ClusterFsck cluster = new ClusterFsck(files);
         Progress progress = Progress.start("fsck", terminal);
         Fsck fsck = new Fsck(cluster, progress, _ -> {})) {
       // The report reads its problems from the scratch space, which is closed with the Fsck.
@@ -130,7 +129,7 @@ final class Health {
         LIMIT,
         () -> {
           check.run();
-          ClusterStatus status = files.get().admin().status();
+          ClusterStatus status = status();
           return !status.leader().isEmpty()
               && status.groups().stream().noneMatch(g -> g.chunks() > 0 && g.crowded() > 0);
         });
@@ -142,10 +141,7 @@ final class Health {
         count + " disks are down",
         QUIET,
         () ->
-            files.get().admin().status().disks().stream()
-                    .filter(d -> d.state().equals("up"))
-                    .count()
-                <= disks - count);
+            status().disks().stream().filter(d -> d.state().equals("up")).count() <= disks - count);
   }
 
   /**
@@ -156,7 +152,7 @@ final class Health {
         "all servers are up and all possible rebuilds are complete",
         LIMIT,
         () -> {
-          ClusterStatus s = files.get().admin().status();
+          ClusterStatus s = status();
           return !s.leader().isEmpty()
               && notServing(s).isEmpty()
               && s.redundancy().degraded() == 0
@@ -171,7 +167,7 @@ final class Health {
         "all blank disks are accepted",
         LIMIT,
         () -> {
-          ClusterStatus s = files.get().admin().status();
+          ClusterStatus s = status();
           for (ClusterStatus.Disk d : s.disks()) {
             if (d.error().startsWith(DiskHold.PREFIX)) {
               accept(d);
@@ -185,10 +181,7 @@ final class Health {
 
   private void accept(ClusterStatus.Disk disk) throws AshlarException {
     try {
-      files
-          .get()
-          .admin()
-          .administer("disk-accept", List.of(disk.server() + ":" + disk.path(), "force"));
+      files.admin().administer("disk-accept", List.of(disk.server() + ":" + disk.path(), "force"));
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) { // else released since the status was read
         throw e;
@@ -197,6 +190,6 @@ final class Health {
   }
 
   ClusterStatus status() throws Exception {
-    return files.get().admin().status();
+    return files.admin().status();
   }
 }

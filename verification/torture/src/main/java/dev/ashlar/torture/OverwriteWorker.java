@@ -1,7 +1,6 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.FileReader;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
@@ -67,7 +66,7 @@ public final class OverwriteWorker extends CheckedClient {
       create();
     } else if (++steps > STEPS_PER_FILE) {
       release();
-      compare(name, 0, committed, readAll(inode));
+      compare(name, 0, committed, readAll(files, inode));
       inode = 0;
       if (random.nextInt(8) > 0) {
         delete(name); // every file that the final stage destroys takes seconds to fail
@@ -83,7 +82,7 @@ public final class OverwriteWorker extends CheckedClient {
         case 6 -> cloneFile();
         case 7 -> cloneRange(open);
         case 8, 9 -> checkOwnWrites(open);
-        case 10 -> compare(name, 0, committed, readAll(inode));
+        case 10 -> compare(name, 0, committed, readAll(files, inode));
         case 11 -> checkClone();
         case 12 -> {
           if (random.nextInt(10) > 0) {
@@ -252,7 +251,7 @@ public final class OverwriteWorker extends CheckedClient {
   private void checkClone() throws AshlarException {
     Clone clone = anyClone();
     if (clone != null) {
-      compare(clone.name, 0, clone.content, readAll(clone.inode));
+      compare(clone.name, 0, clone.content, readAll(files, clone.inode));
     }
   }
 
@@ -262,15 +261,6 @@ public final class OverwriteWorker extends CheckedClient {
       throw new AssertionError(
           "%s/%s differs from the model at offset %d (size %d, expected %d)"
               .formatted(path, file, offset + at, offset + seen.length, offset + expected.length));
-    }
-  }
-
-  private byte[] readAll(long file) throws AshlarException {
-    try (FileReader reader = files.reader(file)) {
-      byte[] content = new byte[Math.toIntExact(reader.size())];
-      Arrays.fill(content, (byte) -1); // holes must be filled with zeros, not skipped
-      var _ = reader.read(0, ByteBuffer.wrap(content));
-      return content;
     }
   }
 
@@ -299,7 +289,7 @@ public final class OverwriteWorker extends CheckedClient {
 
   private String storedState(String file) throws AshlarException {
     try {
-      return fingerprint(readAll(files.lookup(directory(), file).inode()));
+      return fingerprint(readAll(files, files.lookup(directory(), file).inode()));
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {
         throw e;

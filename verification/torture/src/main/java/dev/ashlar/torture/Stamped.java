@@ -1,7 +1,6 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
@@ -71,27 +70,16 @@ public record Stamped(int stamp, int size) {
 
   /** Reads a file and returns the write that it matches, or throws an AssertionError. */
   public static Stamped read(AshlarFileSystem files, long inode) throws IOException {
-    try (FileReader reader = files.reader(inode)) {
-      ByteBuffer content = ByteBuffer.allocate((int) reader.size());
-      int offset = 0;
-      while (content.hasRemaining()) {
-        int count = reader.read(offset, content);
-        if (count < 0) {
-          throw new AssertionError("Ends after " + offset + " of " + reader.size() + " bytes");
-        }
-        offset += count;
-      }
-      content.flip();
-      Stamped seen = new Stamped(content.getInt(0), content.getInt(4));
-      if (seen.size != content.limit() || !ByteBuffer.wrap(seen.bytes()).equals(content)) {
-        throw new AssertionError(
-            "The content does not match any single write: stamp "
-                + seen
-                + ", "
-                + content.limit()
-                + " bytes");
-      }
-      return seen;
+    ByteBuffer content = ByteBuffer.wrap(CheckedClient.readAll(files, inode));
+    Stamped seen = new Stamped(content.getInt(0), content.getInt(4));
+    if (seen.size != content.limit() || !ByteBuffer.wrap(seen.bytes()).equals(content)) {
+      throw new AssertionError(
+          "The content does not match any single write: stamp "
+              + seen
+              + ", "
+              + content.limit()
+              + " bytes");
     }
+    return seen;
   }
 }

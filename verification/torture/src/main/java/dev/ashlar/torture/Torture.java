@@ -120,7 +120,7 @@ public final class Torture {
     cluster.start();
     try (Workload workload = new Workload(cluster.address(), plan, random)) {
       Health health =
-          new Health(workload::adminClient, terminal, TortureCluster.disks(cluster.servers()));
+          new Health(workload.adminClient(), terminal, TortureCluster.disks(cluster.servers()));
       health.awaitFullRedundancy(() -> {});
       long startNs = System.nanoTime();
       workload.start();

@@ -2,7 +2,6 @@ package dev.ashlar.torture;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
@@ -12,7 +11,6 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,18 +89,27 @@ final class Workload implements AutoCloseable {
 
   private void add(String name, Step step) {
     threads.add(
-        Thread.ofPlatform()
-            .name("torture-" + name)
-            .daemon()
-            .unstarted(() -> {
-              try {
-                while (!stopping && failure.get() == null) {
-                  step.run();
-                }
-              } catch (Throwable t) {
-                failure.compareAndSet(null, t);
+        thread(
+            name,
+            () -> {
+              while (!stopping && failure.get() == null) {
+                step.run();
               }
             }));
+  }
+
+  /** An unstarted thread whose failure is a violation. */
+  private Thread thread(String name, Step task) {
+    return Thread.ofPlatform()
+        .name("torture-" + name)
+        .daemon()
+        .unstarted(() -> {
+          try {
+            task.run();
+          } catch (Throwable t) {
+            failure.compareAndSet(null, t);
+          }
+        });
   }
 
   /** Runs concurrent operations on two names, and checks that their history is linearizable. */
@@ -115,20 +122,15 @@ final class Workload implements AutoCloseable {
     for (int i = 0; i < HISTORY_CLIENTS; i++) {
       int client = i;
       Random threadRandom = new Random(random.nextLong());
-      each.add(
-          Thread.ofPlatform()
-              .name("torture-history-" + i)
-              .daemon()
-              .start(() -> {
-                try {
-                  for (int n = 0; n < HISTORY_EACH && !stopping; n++) {
-                    history.once(client, connections.get(client), threadRandom);
-                    answered.incrementAndGet();
-                  }
-                } catch (Throwable t) {
-                  failure.compareAndSet(null, t);
-                }
-              }));
+      Step steps =
+          () -> {
+            for (int n = 0; n < HISTORY_EACH && !stopping; n++) {
+              history.once(client, connections.get(client), threadRandom);
+              answered.incrementAndGet();
+            }
+          };
+      each.add(thread("history-" + i, steps));
+      each.getLast().start();
     }
     for (Thread t : each) {
       joinFully(t);
@@ -181,20 +183,13 @@ final class Workload implements AutoCloseable {
    */
   void administerUntilDone(String action, List<String> arguments) {
     actionPending = true;
-    Thread.ofPlatform()
-        .name("torture-" + action)
-        .daemon()
-        .start(() -> {
-          try {
-            Await.until(
-                "masters " + action + " " + arguments,
-                ADMIN_TIMEOUT,
-                () -> !adminClient().admin().administer(action, arguments).isEmpty());
-            actionPending = false;
-          } catch (AssertionError e) {
-            failure.compareAndSet(null, e);
-          }
-        });
+    Await.Condition done = () -> !adminClient().admin().administer(action, arguments).isEmpty();
+    Step retry =
+        () -> {
+          Await.until("masters " + action + " " + arguments, ADMIN_TIMEOUT, done);
+          actionPending = false;
+        };
+    thread(action, retry).start();
   }
 
   /** Whether an action of {@link #administerUntilDone} is still pending. */
@@ -303,10 +298,9 @@ final class Workload implements AutoCloseable {
 
   /** Whether the whole file can be read. The content is not checked. */
   boolean canRead(String path) throws IOException {
-    try (FileReader reader = adminClient().reader(adminClient().resolve(path).attr().inode())) {
-      ByteBuffer content = ByteBuffer.allocate((int) reader.size());
-      while (content.hasRemaining() && reader.read(content.position(), content) >= 0) {}
-      return !content.hasRemaining();
+    try {
+      var _ = CheckedClient.readAll(adminClient(), adminClient().resolve(path).attr().inode());
+      return true;
     } catch (AshlarException e) {
       return false; // expected for a lost file
     }
