@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.internal.RateLimitedLog;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
@@ -11,7 +12,6 @@ import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +37,7 @@ final class RequestRunner {
     this.server = server;
     this.disks = disks;
     audit = new AuditLog(world::nanoTime);
-    refusalLog = new RateLimitedLog(LOG, TimeUnit.SECONDS.toNanos(10), world::nanoTime);
+    refusalLog = new RateLimitedLog(LOG, 1, world::nanoTime);
     lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
     backgroundReads = new BackgroundReads(server, window, world);
   }
