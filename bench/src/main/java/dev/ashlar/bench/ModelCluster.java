@@ -8,6 +8,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -15,6 +16,7 @@ import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.util.Arrays;
@@ -170,7 +172,9 @@ final class ModelCluster implements ClusterView {
         disks,
         groups,
         counts,
-        List.of());
+        List.of(),
+        Lifecycle.NONE,
+        FeatureLevel.LATEST);
   }
 
   @Override

@@ -12,26 +12,25 @@ import java.util.concurrent.TimeoutException;
  * Waits for futures that should time out by themselves, with a last-resort timeout in case one does
  * not. Translates all failures to AshlarException.
  */
-public final class BoundedWait {
+public record BoundedWait(World world) {
   /** Far longer than any timeout of a peer or a disk. */
   private static final long LIMIT_SECONDS = 120;
 
-  private final World world;
-
-  public BoundedWait(World world) {
-    this.world = world;
+  public <T> T await(CompletableFuture<T> future) throws AshlarException {
+    return await(future, LIMIT_SECONDS, "No answer");
   }
 
-  public <T> T await(CompletableFuture<T> future) throws AshlarException {
+  public <T> T await(CompletableFuture<T> future, long seconds, String timeoutText)
+      throws AshlarException {
     try {
-      return world.await(future, TimeUnit.SECONDS.toNanos(LIMIT_SECONDS));
+      return world.await(future, TimeUnit.SECONDS.toNanos(seconds));
     } catch (ExecutionException e) {
       if (e.getCause() instanceof AshlarException a) {
         throw a;
       }
       throw new AshlarException(ErrorCode.INTERNAL, "Unexpected failure: " + e.getCause(), e);
     } catch (TimeoutException e) {
-      throw new AshlarException(ErrorCode.TIMEOUT, "No answer within " + LIMIT_SECONDS + " s", e);
+      throw new AshlarException(ErrorCode.TIMEOUT, timeoutText + " within " + seconds + " s", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -15,9 +16,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -140,19 +138,6 @@ final class BlockReporter {
   }
 
   static void await(World world, CompletableFuture<Void> deletion) throws AshlarException {
-    try {
-      world.await(deletion, TimeUnit.SECONDS.toNanos(DELETE_SECONDS));
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof AshlarException a) {
-        throw a;
-      }
-      throw new AshlarException(ErrorCode.INTERNAL, "Deleting failed: " + e.getCause(), e);
-    } catch (TimeoutException e) {
-      throw new AshlarException(
-          ErrorCode.TIMEOUT, "The disk did not delete within " + DELETE_SECONDS + " s", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
-    }
+    new BoundedWait(world).await(deletion, DELETE_SECONDS, "The disk did not delete");
   }
 }

@@ -315,11 +315,6 @@ final class DiskSet implements AutoCloseable {
     return inService(disk).store();
   }
 
-  /** Whether this server has such a disk, in service or not. */
-  boolean has(long disk) {
-    return opening(disk) || disks.stream().anyMatch(d -> d.id() == disk);
-  }
-
   /** Check this before the disks in service: a disk joins them before it leaves the openings. */
   private boolean opening(long disk) {
     for (Opening o : openings) {

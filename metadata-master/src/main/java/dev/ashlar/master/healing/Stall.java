@@ -30,10 +30,6 @@ public record Stall(Reason reason, long blocks, String detail) {
       this.remedy = remedy;
     }
 
-    public String description() {
-      return description;
-    }
-
     public String remedy() {
       return remedy;
     }

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
@@ -47,17 +46,6 @@ public record Topology(
     List<TokenKeyRow> keys,
     Lifecycle lifecycle,
     int level) {
-
-  /** A topology in which no operator decision is in force. */
-  public Topology(
-      ClusterRow cluster,
-      SortedMap<String, ServerRow> servers,
-      SortedMap<Long, DiskRow> disks,
-      SortedMap<Long, GroupRow> groups,
-      SortedMap<Long, GroupCounts> counts,
-      List<TokenKeyRow> keys) {
-    this(cluster, servers, disks, groups, counts, keys, Lifecycle.NONE, FeatureLevel.LATEST);
-  }
 
   public static Topology load(ReadTxn txn) {
     Tables t = new Tables(txn);

@@ -1,7 +1,10 @@
 package dev.ashlar.master.raft;
 
 import dev.ashlar.master.raft.Replicator.Member;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.security.Credentials;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -28,15 +31,19 @@ public record RaftSetup(
     Map<String, String> addresses,
     RaftSettings settings,
     @Nullable Credentials credentials) {
-  /** Without TLS. */
-  public RaftSetup(
-      String name,
-      UUID group,
-      Path dir,
-      String raftAddress,
-      List<Member> members,
-      Map<String, String> addresses,
-      RaftSettings settings) {
-    this(name, group, dir, raftAddress, members, addresses, settings, null);
+  /** Parses an address that a master listens on; {@code kind} names it in the error. */
+  public static InetSocketAddress listenAddress(String kind, String hostPort)
+      throws AshlarException {
+    int colon = hostPort.lastIndexOf(':');
+    try {
+      return new InetSocketAddress(
+          hostPort.substring(0, Math.max(0, colon)),
+          Integer.parseInt(hostPort.substring(colon + 1)));
+    } catch (IllegalArgumentException e) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "A " + kind + " address is written HOST:PORT, not '" + hostPort + "'",
+          e);
+    }
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.FatalHandler;
+import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
@@ -83,7 +84,7 @@ public final class MasterServer implements AutoCloseable {
     try {
       rpc =
           RpcServer.start(
-              address(config.clientAddress()),
+              RaftSetup.listenAddress("client", config.clientAddress()),
               config.name(),
               Role.MASTER,
               requestHandler,
@@ -99,18 +100,6 @@ public final class MasterServer implements AutoCloseable {
     revocations.start();
     starter =
         Thread.ofPlatform().name(config.name() + "-start").daemon().start(() -> begin(identity));
-  }
-
-  private static InetSocketAddress address(String hostPort) throws AshlarException {
-    int colon = hostPort.lastIndexOf(':');
-    try {
-      return new InetSocketAddress(
-          hostPort.substring(0, Math.max(0, colon)),
-          Integer.parseInt(hostPort.substring(colon + 1)));
-    } catch (IllegalArgumentException e) {
-      throw new AshlarException(
-          ErrorCode.INVALID, "A client address is written HOST:PORT, not '" + hostPort + "'", e);
-    }
   }
 
   private void begin(MasterIdentity identity) {

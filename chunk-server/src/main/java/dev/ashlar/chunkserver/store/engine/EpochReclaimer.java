@@ -82,12 +82,4 @@ final class EpochReclaimer<T> {
   synchronized boolean hasRetired() {
     return generations.size() > 1 || !generations.getFirst().retired.isEmpty();
   }
-
-  synchronized int readers() {
-    int sum = 0;
-    for (Generation<T> g : generations) {
-      sum += g.readers;
-    }
-    return sum;
-  }
 }

@@ -39,10 +39,6 @@ public final class IndexKeys {
     return putBlock(group(ByteBuffer.allocate(27), group), key).array();
   }
 
-  static byte[] group(long group) {
-    return group(ByteBuffer.allocate(9), group).array();
-  }
-
   public static byte[] fence(long chunk) {
     return ByteBuffer.allocate(9).put(FENCE).putLong(flip(chunk)).array();
   }

@@ -5,7 +5,6 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -122,15 +121,5 @@ public record BlockRow(
 
   public BlockEntry entry() {
     return new BlockEntry(key, group, length, root, epoch, true);
-  }
-
-  /** Compares the blocks, ignoring where their bytes are stored. */
-  public boolean sameContent(BlockRow o) {
-    return key.equals(o.key)
-        && group == o.group
-        && epoch == o.epoch
-        && length == o.length
-        && root == o.root
-        && Arrays.equals(crcs, o.crcs);
   }
 }

@@ -69,14 +69,6 @@ public final class ExtentLists {
     return out;
   }
 
-  public static long bytes(List<Extent> extents) {
-    long sum = 0;
-    for (Extent e : extents) {
-      sum += e.length();
-    }
-    return sum;
-  }
-
   private static int firstEndingAfter(List<Extent> sorted, long address) {
     int low = 0;
     int high = sorted.size();

@@ -9,6 +9,7 @@ import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
@@ -156,8 +157,13 @@ class CrashTest {
     assertEquals(
         before.stream().map(BlockRow::key).toList(), after.stream().map(BlockRow::key).toList());
     for (int i = 0; i < before.size(); i++) {
-      assertTrue(before.get(i).sameContent(after.get(i)), "rebuilt " + after.get(i).key());
+      assertEquals(content(before.get(i)), content(after.get(i)), "rebuilt " + after.get(i).key());
       assertEquals(before.get(i).extents(), after.get(i).extents());
     }
+  }
+
+  /** A block without the places of its bytes. */
+  private static List<Object> content(BlockRow b) {
+    return List.of(b.key(), b.group(), b.epoch(), b.length(), b.root(), Arrays.toString(b.crcs()));
   }
 }

@@ -94,7 +94,7 @@ final class StoreChecks {
     }
     for (BlockLog.Segment segment : state.log.segments()) {
       assertEquals(
-          ExtentLists.bytes(used.getOrDefault(segment.id(), List.of())),
+          used.getOrDefault(segment.id(), List.of()).stream().mapToLong(Extent::length).sum(),
           state.space.live(segment.id()),
           () -> "live bytes of segment " + segment.id());
       assertEquals(

@@ -111,7 +111,7 @@ public final class RatisReplicator implements Replicator {
   public static RatisReplicator start(
       RaftSetup setup, LogApplier applier, Supplier<byte[]> tick, FatalHandler fatal)
       throws AshlarException {
-    InetSocketAddress address = address(setup.raftAddress());
+    InetSocketAddress address = RaftSetup.listenAddress("Raft", setup.raftAddress());
     StartFailure.checkPort(setup.name(), address);
     RatisCompatibility.require();
     StartFailure.checkEnvironment(setup);
@@ -174,18 +174,6 @@ public final class RatisReplicator implements Replicator {
         Thread.currentThread().interrupt();
         throw new AshlarException(ErrorCode.UNAVAILABLE, "This master is stopping", e);
       }
-    }
-  }
-
-  private static InetSocketAddress address(String hostPort) throws AshlarException {
-    int colon = hostPort.lastIndexOf(':');
-    try {
-      return new InetSocketAddress(
-          hostPort.substring(0, Math.max(0, colon)),
-          Integer.parseInt(hostPort.substring(colon + 1)));
-    } catch (IllegalArgumentException e) {
-      throw new AshlarException(
-          ErrorCode.INVALID, "A Raft address is written HOST:PORT, not '" + hostPort + "'", e);
     }
   }
 

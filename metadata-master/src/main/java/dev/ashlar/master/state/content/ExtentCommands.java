@@ -129,20 +129,8 @@ public final class ExtentCommands {
           new WriterPolicy(LeaseTable.writerPolicy(c, old).toString()));
     }
     ExtentEditor.keepContent(c, m.inode());
-    Attr attr =
-        new Attr(
-            old.inode(),
-            old.type(),
-            old.mode(),
-            old.uid(),
-            old.gid(),
-            old.links(),
-            old.size(),
-            old.version() + 1,
-            old.accessedNs(),
-            old.modifiedNs(),
-            Attrs.changedNs(old, c.nowNs()),
-            policy);
+    Attr attr = Inodes.policy(old, policy, c.nowNs());
+    attr = Attrs.content(attr, old.size(), old.version() + 1, old.modifiedNs(), attr.changedNs());
     c.putAttr(file, attr);
     return new MasterReply.AttrReply(attr);
   }

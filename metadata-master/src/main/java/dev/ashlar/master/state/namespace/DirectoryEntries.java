@@ -193,20 +193,7 @@ public final class DirectoryEntries {
     // A ctime from a clock that was ahead stays only on files, whose states clients order by it.
     if (c.level() >= FeatureLevel.CLOCK_RECOVERY
         && a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
-      a =
-          new Attr(
-              a.inode(),
-              a.type(),
-              a.mode(),
-              a.uid(),
-              a.gid(),
-              a.links(),
-              a.size(),
-              a.version(),
-              a.accessedNs(),
-              a.modifiedNs(),
-              0,
-              a.policy());
+      a = Attrs.content(a, a.size(), a.version(), a.modifiedNs(), 0);
     }
     c.putAttr(row, Attrs.entries(a, entries, links, c.nowNs()));
   }

@@ -500,6 +500,8 @@ final class LivenessTrackerTest {
         t.disks(),
         new TreeMap<>(Map.of(group.id(), group)),
         t.counts(),
-        t.keys());
+        t.keys(),
+        t.lifecycle(),
+        t.level());
   }
 }

@@ -33,7 +33,7 @@ final class StartFailureTest {
 
   private RaftSetup setup() {
     return new RaftSetup(
-        "m", new UUID(1, 1), dir, "127.0.0.1:0", List.of(), Map.of(), TestGroup.SETTINGS);
+        "m", new UUID(1, 1), dir, "127.0.0.1:0", List.of(), Map.of(), TestGroup.SETTINGS, null);
   }
 
   @Test

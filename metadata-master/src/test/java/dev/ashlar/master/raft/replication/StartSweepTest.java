@@ -66,7 +66,7 @@ final class StartSweepTest {
   private Path good = Path.of("");
   private RaftSetup setup =
       new RaftSetup(
-          "", new java.util.UUID(0, 0), root, "", List.of(), Map.of(), TestGroup.SETTINGS);
+          "", new java.util.UUID(0, 0), root, "", List.of(), Map.of(), TestGroup.SETTINGS, null);
   private LogVerifier.Outcome whole = LogVerifier.Outcome.NOTHING;
   private Map<String, String> content = Map.of();
   private Applied applied = Applied.NOTHING;
@@ -313,7 +313,7 @@ final class StartSweepTest {
   private RaftSetup at(Path dir) {
     List<Member> members = setup.members();
     return new RaftSetup(
-        "n1", setup.group(), dir, "127.0.0.1:1", members, Map.of(), setup.settings());
+        "n1", setup.group(), dir, "127.0.0.1:1", members, Map.of(), setup.settings(), null);
   }
 
   private @Nullable Vote vote(Path dir) throws IOException {
@@ -463,7 +463,8 @@ final class StartSweepTest {
                 s.segmentBytes(),
                 true,
                 s.mapSizeBytes(),
-                true));
+                true),
+            null);
     try {
       assertEquals(null, accepted(copy));
       assertEquals(size, Files.size(last));

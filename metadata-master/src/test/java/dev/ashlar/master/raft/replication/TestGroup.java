@@ -73,7 +73,7 @@ public final class TestGroup implements AutoCloseable {
 
   RaftSetup setup(String name) {
     Member me = members.stream().filter(m -> m.name().equals(name)).findFirst().orElseThrow();
-    return new RaftSetup(name, ID, dir(name), me.raftAddress(), members, Map.of(), settings);
+    return new RaftSetup(name, ID, dir(name), me.raftAddress(), members, Map.of(), settings, null);
   }
 
   public RatisReplicator start(String name) throws AshlarException {
@@ -83,7 +83,8 @@ public final class TestGroup implements AutoCloseable {
   public RatisReplicator start(String name, RaftSettings own) throws AshlarException {
     RatisReplicator r =
         RatisReplicator.start(
-            new RaftSetup(name, ID, dir(name), setup(name).raftAddress(), members, Map.of(), own),
+            new RaftSetup(
+                name, ID, dir(name), setup(name).raftAddress(), members, Map.of(), own, null),
             new LogApplier() {
               @Override
               public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {

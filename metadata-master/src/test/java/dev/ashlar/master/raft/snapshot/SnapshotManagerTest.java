@@ -33,7 +33,7 @@ final class SnapshotManagerTest {
   void aCopyThatWouldFillTheDiskIsNotBegun(@TempDir Path dir) throws Exception {
     AtomicLong free = new AtomicLong(10 << 20);
     RaftSetup setup =
-        new RaftSetup("n1", new UUID(0, 0), dir, "", List.of(), Map.of(), TestGroup.SETTINGS);
+        new RaftSetup("n1", new UUID(0, 0), dir, "", List.of(), Map.of(), TestGroup.SETTINGS, null);
     Files.createDirectories(StartCheck.current(setup));
     SnapshotStorage files = new SnapshotStorage(Files.createDirectory(dir.resolve("sm")));
     try (LmdbStore store = new LmdbStore(dir.resolve("live"), 1 << 30)) {

@@ -6,15 +6,10 @@ import java.util.concurrent.atomic.AtomicLong;
  * Counts the requests that a {@link FaultFs} has received since it was first mounted. Thread-safe.
  */
 public final class Activity {
-  private final AtomicLong reads = new AtomicLong();
   private final AtomicLong writes = new AtomicLong();
   private final AtomicLong syncs = new AtomicLong();
   private final AtomicLong faults = new AtomicLong();
   private final AtomicLong failedSyncs = new AtomicLong();
-
-  void read() {
-    reads.incrementAndGet();
-  }
 
   void write() {
     writes.incrementAndGet();
@@ -30,11 +25,6 @@ public final class Activity {
 
   void failedSync() {
     failedSyncs.incrementAndGet();
-  }
-
-  /** Read requests; reads from the page cache are not included. */
-  public long reads() {
-    return reads.get();
   }
 
   /** Write, truncate and fallocate requests. */

@@ -54,7 +54,6 @@ final class Contents {
   }
 
   int read(Node node, MemorySegment into, long offset) {
-    activity.read();
     faults.before(Action.READ, () -> names.relative(node));
     int count = Libc.pread(node.fd, into, offset);
     if (count > 0 && faults.flips(() -> names.relative(node))) {
