@@ -27,7 +27,7 @@ class RebuildPlanTest {
   }
 
   @Test
-  void countsAbsentCellsAsGoodOnes() throws AshlarException {
+  void emptyDataBlocksCountAsAvailable() throws AshlarException {
     RebuildPlan plan = RebuildPlan.of(task("rs-6-3", 9, 0, 70_000));
     assertEquals(65_536, plan.length());
     assertEquals(2, plan.needed());
@@ -40,7 +40,7 @@ class RebuildPlanTest {
   }
 
   @Test
-  void widensWhatItReadsToWholeSlices() throws AshlarException {
+  void readsAreWidenedToWholeSlices() throws AshlarException {
     RebuildPlan plan = RebuildPlan.of(task("xor-2-1", 3, 1, 65_536 + 100));
     assertEquals(100, plan.length());
     assertEquals(16_384, plan.sourceBytes(0, 0, 100));

@@ -90,7 +90,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void aRestartGoesOnWhereItWasAndKeepsTheDueDate() throws IOException {
+  void restartResumesTheRoundAndKeepsItsDeadline() throws IOException {
     DiskScrub scrub = scrub();
     long start = nowMs;
     int before = runUntil(scrub, start + PERIOD_MS / 8);
@@ -125,7 +125,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void damageMetByOthersHasTheWholeDiskSearchedAtOnce() throws IOException {
+  void damageFoundByAReaderStartsAFullPass() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(3);
@@ -143,7 +143,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void damageMetByTheRoundIsAReasonToo() throws IOException {
+  void damageFoundByTheRoundStartsAFullPass() throws IOException {
     DiskScrub scrub = scrub();
     damage(1);
     damage(10);
@@ -152,7 +152,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void aSearchGoesOnAfterARestart() throws IOException {
+  void fullPassResumesAfterARestart() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(7);
@@ -195,7 +195,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void whatCannotBeToldIsOfferedAgain() throws IOException {
+  void unreportedDamageIsReportedAgain() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(3);
@@ -209,7 +209,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void damageThatStaysIsToldAgainEverMoreSeldom() throws Exception {
+  void unrepairedDamageIsReportedWithBackoff() throws Exception {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(3);
@@ -225,7 +225,7 @@ class DiskScrubTest {
 
   /** An append takes over bytes, and the version that was told about may be gone by then. */
   @Test
-  void damageThatANewerVersionTookOverIsToldOfThatOne() throws Exception {
+  void damageInheritedByANewerVersionIsReportedForIt() throws Exception {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(3);
@@ -262,7 +262,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void whatCannotBeReadNowIsCheckedLater() throws IOException {
+  void temporarilyUnreadableBlockIsCheckedLater() throws IOException {
     DiskScrub scrub = scrub();
     long start = nowMs;
     Thread.currentThread().interrupt();

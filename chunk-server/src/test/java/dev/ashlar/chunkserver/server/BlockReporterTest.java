@@ -120,7 +120,7 @@ class BlockReporterTest {
 
   /** What else the disk is to do waits for each deletion, and long ones look as if it hung. */
   @Test
-  void muchGarbageGoesInPieces() throws Exception {
+  void manyUnreferencedBlocksAreDeletedInBatches() throws Exception {
     List<CompletableFuture<?>> written = new ArrayList<>();
     for (int i = 0; i < 1_100; i++) {
       ByteBuffer bytes = ByteBuffer.allocateDirect(100);
@@ -196,32 +196,32 @@ class BlockReporterTest {
   }
 
   @Test
-  void garbageGoes() throws Exception {
+  void unreferencedBlocksAreDeleted() throws Exception {
     report(() -> {});
     assertEquals(List.of(), left());
   }
 
   @Test
-  void whatANewLeaseWroteSinceStays() throws Exception {
+  void blockRewrittenByANewLeaseIsKept() throws Exception {
     report(() -> write(FIRST, 6));
     assertEquals(List.of(1L), left());
   }
 
   @Test
-  void whatARebuildWasOrderedForSinceStays() throws Exception {
+  void blockWithALaterRebuildOrderIsKept() throws Exception {
     report(() -> tasks.accept(rebuild(SECOND)));
     assertEquals(List.of(2L), left());
   }
 
   @Test
-  void whatIsRebuiltWhileOthersAreLookedAtStays() throws Exception {
+  void blockRebuiltDuringTheReportIsKept() throws Exception {
     report(() -> {}, 10, rebuiltBefore("stat", SECOND));
     assertEquals("", outbox.next().results().getFirst().outcome());
     assertEquals(List.of(1L), left());
   }
 
   @Test
-  void whatIsBeingDeletedIsNotFoundRebuilt() throws Exception {
+  void blockBeingDeletedDoesNotCountAsRebuilt() throws Exception {
     report(() -> {}, 10, rebuiltBefore("delete", List.of(FIRST, SECOND)));
     String outcome = outbox.next().results().getFirst().outcome();
     assertTrue(outcome.startsWith("RETRY"), outcome);

@@ -79,7 +79,7 @@ class DiskMonitorTest {
   }
 
   @Test
-  void aLookThatMeetsABugOrNoMemoryIsNotTheLast() throws Exception {
+  void checksContinueAfterAnExceptionOrOutOfMemory() throws Exception {
     CountDownLatch looks = new CountDownLatch(3);
     try (DiskStore store = open()) {
       Supplier<Object> check =
@@ -124,7 +124,7 @@ class DiskMonitorTest {
 
   /** Stopped for minutes, frozen or moved to another machine: its heartbeat may wake first. */
   @Test
-  void aProcessThatStoodStillGivesItsDisksTimeToAnswer() throws Exception {
+  void processPauseExtendsTheDiskTimeout() throws Exception {
     AtomicLong passedNs = new AtomicLong();
     World world = with(World.class, RealWorld.INSTANCE, Map.of("nanoTime", passedNs::get));
     long second = TimeUnit.SECONDS.toNanos(1);

@@ -75,7 +75,7 @@ class DiskSetTest {
   /** Its log may take hours to read, and it may be all that the server has. */
   @Test
   @Timeout(60)
-  void aDiskThatOpensLateIsNamedAndComesIntoService(@TempDir Path dir) throws Exception {
+  void slowlyOpeningDiskIsReportedAndEntersService(@TempDir Path dir) throws Exception {
     CountDownLatch recovered = new CountDownLatch(1);
     ChunkServerEnvironment real = new RealChunkServerEnvironment();
     World hasty =

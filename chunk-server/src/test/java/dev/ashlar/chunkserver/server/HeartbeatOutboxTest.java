@@ -15,7 +15,7 @@ class HeartbeatOutboxTest {
   private final HeartbeatOutbox outbox = new HeartbeatOutbox(news::incrementAndGet);
 
   @Test
-  void keepsEverythingUntilItWasTold() {
+  void keepsItemsUntilTheyAreDelivered() {
     outbox.ended(new TaskResult(1, "", 5));
     outbox.bad(new BadBlock(new BlockKey(1, 1, 0), 9, "rot"));
     outbox.bad(new BadBlock(new BlockKey(1, 1, 0), 9, "found again"));

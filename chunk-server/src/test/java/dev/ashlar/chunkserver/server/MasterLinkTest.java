@@ -74,7 +74,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void heartbeatsTellWhoItIsAndWhatItHas() throws Exception {
+  void heartbeatsReportTheServerAndItsDisks() throws Exception {
     ChunkServer server = f.start(with(f.config("s1", 2), "domain", "rack-1"));
     put(server, 0, new BlockKey(1, 1, 0));
     long disk = ServerFixture.disk(server);
@@ -252,7 +252,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void tellsAtOnceThatADiskIsGoneAndServesTheOthers() throws Exception {
+  void reportsAMissingDiskAtOnceAndServesTheOthers() throws Exception {
     ChunkServer server = f.start(f.config("s1", 2));
     long lost = server.disks().get(0).disk();
     put(server, 0, new BlockKey(1, 1, 0));
@@ -292,7 +292,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void heartbeatsAreCountedAndListATaskUntilItsResultWasTold() throws Exception {
+  void heartbeatsAreNumberedAndListATaskUntilItsResultIsDelivered() throws Exception {
     ChunkServer server = f.start("s1");
     MasterRequest.Heartbeat before = f.master.heartbeat("s1");
     assertTrue(before.beat() > 0);
@@ -305,7 +305,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void deletesWhatItIsToldTo() throws Exception {
+  void executesDeleteTasks() throws Exception {
     ChunkServer server = f.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
@@ -320,7 +320,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void reportsBlocksAndDropsWhatTheVerdictNames() throws Exception {
+  void reportsBlocksAndDeletesThoseInTheVerdict() throws Exception {
     ChunkServer server = f.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
@@ -363,7 +363,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void damageMetInOneBlockHasTheWholeDiskSearched() throws Exception {
+  void damageInOneBlockStartsAFullScrub() throws Exception {
     ChunkServer server = f.start("s1");
     long disk = ServerFixture.disk(server);
     for (int chunk = 1; chunk <= 6; chunk++) {
@@ -376,7 +376,7 @@ class MasterLinkTest {
   }
 
   @Test
-  void aBlockWhoseBytesCannotBeReadIsReportedByTheReadThatFailed() throws Exception {
+  void failedReadReportsTheBlock() throws Exception {
     ChunkServer server = f.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));

@@ -283,7 +283,7 @@ class RebuildTest {
   }
 
   @Test
-  void isDoneAtOnceIfTheBlockIsThereAndGood() throws Exception {
+  void succeedsAtOnceIfAnIntactBlockExists() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     assertEquals("", stored.rebuild(2, stored.without(2), stored.chunk.roots).outcome());
     TaskResult again = stored.rebuild(2, stored.without(2), stored.chunk.roots);
@@ -293,7 +293,7 @@ class RebuildTest {
   }
 
   @Test
-  void replacesWhatAnotherWriterLeftInItsPlace() throws Exception {
+  void replacesALeftoverBlockOfAnotherWriter() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     BlockToken token = f.master.token(stored.id, 1, 5, GROUP);
     long disk = ServerFixture.disk(target);
@@ -311,7 +311,7 @@ class RebuildTest {
   }
 
   @Test
-  void aSourceThatIsNotWhatWasCommittedIsReportedAndReplaced() throws Exception {
+  void sourceWithTheWrongRootIsReportedAndReplaced() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     int bad = stored.firstSource(0);
     stored.drop(bad);
@@ -325,7 +325,7 @@ class RebuildTest {
   }
 
   @Test
-  void aSourceWhoseMediaRottedIsReportedAndReplaced() throws Exception {
+  void sourceWithBitRotIsReportedAndReplaced() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     int bad = stored.firstSource(1);
     Damage.flipBit(
@@ -338,7 +338,7 @@ class RebuildTest {
   }
 
   @Test
-  void aBlockThatRottedInPlaceIsMadeAnew() throws Exception {
+  void damagedBlockIsRebuiltInPlace() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     assertEquals("", stored.rebuild(2, stored.without(2), stored.chunk.roots).outcome());
     Damage.flipBit(
@@ -382,7 +382,7 @@ class RebuildTest {
   /** One more block than the policy can spare has a bad slice, each another one. */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-2-1", "xor-2-1", "rs-3-2"})
-  void aBlockIsMadeOfWhatIsGoodOfDamagedOnes(String text) throws Exception {
+  void blockIsRebuiltFromIntactSlicesOfDamagedSources(String text) throws Exception {
     Stored stored = new Stored(text, 1_000_000);
     assertEquals("", stored.rebuild(0, stored.without(0), stored.chunk.roots).outcome());
     for (int i = 0; i <= stored.chunk.policy.m(); i++) {
@@ -433,7 +433,7 @@ class RebuildTest {
 
   /** Most of its bytes are good, and may be what is needed to save another block. */
   @Test
-  void aBlockThatRottedStaysIfItCannotBeMadeAnew() throws Exception {
+  void damagedBlockIsKeptIfItCannotBeRebuilt() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     assertEquals("", stored.rebuild(2, stored.without(2), stored.chunk.roots).outcome());
     Damage.flipBit(
@@ -475,7 +475,7 @@ class RebuildTest {
   }
 
   @Test
-  void aBlockWhoseDeletionOutlivedTheWaitForItIsNotCalledGood() throws Exception {
+  void blockWithAPendingDeletionDoesNotCountAsIntact() throws Exception {
     f.stop(target);
     AtomicBoolean hangs = new AtomicBoolean();
     target =
@@ -592,7 +592,7 @@ class RebuildTest {
   }
 
   @Test
-  void aResultThatIsNotWhatWasCommittedIsNeverKept() throws Exception {
+  void resultWithTheWrongRootIsDiscarded() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     for (int index : new int[] {0, 5}) {
       int[] roots = stored.chunk.roots.clone();
@@ -628,7 +628,7 @@ class RebuildTest {
   }
 
   @Test
-  void tooFewSourcesAreSaidToBeTooFew() throws Exception {
+  void tooFewSourcesAreReported() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
     String outcome = stored.rebuild(0, stored.without(0, 1, 2), stored.chunk.roots).outcome();
     assertTrue(outcome.startsWith("DATA_LOST"), outcome);

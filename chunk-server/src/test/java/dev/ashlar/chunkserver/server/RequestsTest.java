@@ -127,7 +127,7 @@ class RequestsTest {
   }
 
   @Test
-  void anAppendSharesWhatItKeeps() throws AshlarException {
+  void appendSharesTheKeptBytes() throws AshlarException {
     byte[] first = f.bytes(2 * SLICE + 50);
     f.client.put(
         server, disk, new BlockKey(1, 1, 0), f.master.token(1, 1, 7, GROUP), first, 4 * SLICE);
@@ -270,7 +270,7 @@ class RequestsTest {
   }
 
   @Test
-  void listsBlocksAndTellsItsStateWithoutAToken() throws AshlarException {
+  void listsBlocksAndReportsItsStateWithoutAToken() throws AshlarException {
     for (int i = 1; i <= 5; i++) {
       f.client.put(
           server, disk, new BlockKey(i, 1, 2), f.master.token(i, 1, 7, GROUP), f.bytes(100), SLICE);
@@ -290,7 +290,7 @@ class RequestsTest {
   }
 
   @Test
-  void whatWasSealedIsThereAfterARestart() throws Exception {
+  void sealedBlocksSurviveARestart() throws Exception {
     BlockToken token = f.master.token(1, 1, 7, GROUP);
     byte[] bytes = f.bytes(5 * SLICE + 7);
     f.client.put(server, disk, new BlockKey(1, 1, 0), token, bytes, 2 * SLICE);

@@ -132,7 +132,7 @@ class TaskRunnerTest {
   }
 
   @Test
-  void listsWhatItHasUntilTheResultWasTold() throws Exception {
+  void listsATaskUntilItsResultIsDelivered() throws Exception {
     assertArrayEquals(new long[0], tasks.openTasks());
     tasks.accept(rebuild(3, 1, 1));
     tasks.accept(rebuild(2, 1, 1));
@@ -249,7 +249,7 @@ class TaskRunnerTest {
   }
 
   @Test
-  void moreThanFitsIsRefusedAndSaidToBe() throws Exception {
+  void tasksBeyondTheQueueLimitAreReportedAsRefused() throws Exception {
     int free = tasks.freeSlots();
     for (int i = 1; i <= free + 200; i++) {
       tasks.accept(rebuild(i, i, 1));

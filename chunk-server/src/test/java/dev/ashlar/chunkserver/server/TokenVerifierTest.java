@@ -29,7 +29,7 @@ class TokenVerifierTest {
   }
 
   @Test
-  void letsGoodTokensPassAgainAndAgain() {
+  void acceptsValidTokensRepeatedly() {
     knowKeys();
     BlockToken t = signer.sign(7, 3, BOTH, 9, 2, 2_000);
     for (int i = 0; i < 3; i++) {

@@ -33,7 +33,7 @@ class WriteAdmissionQueueTest {
   }
 
   @Test
-  void whatDoesNotFitWaitsInOrder() {
+  void writesBeyondTheLimitWaitInOrder() {
     CompletableFuture<Integer> first = submit(1, WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES);
     submit(2, WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES / 2);
     submit(3, WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES / 2);

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class DeltaTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
-  void deltaEqualsEncodingAnew(Kernel kernel) {
+  void deltaEqualsAFullEncode(Kernel kernel) {
     Random random = new Random(Shards.seed("DeltaTest"));
     ErasureCode[] codes = {
       ErasureCode.reedSolomon(6, 3, kernel),

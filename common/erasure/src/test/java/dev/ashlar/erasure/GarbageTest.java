@@ -15,7 +15,7 @@ class GarbageTest {
   private static final int STRIPES = 1000;
 
   @Test
-  void anEncodeLeavesNone() {
+  void encodeAllocatesNothing() {
     ErasureCode code = ErasureCode.reedSolomon(6, 3);
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment[] data = cells(arena, 6);
@@ -25,7 +25,7 @@ class GarbageTest {
   }
 
   @Test
-  void theSameLossAgainLeavesNone() {
+  void repeatedLossPatternAllocatesNothing() {
     ErasureCode code = ErasureCode.reedSolomon(3, 1);
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment[] shards = cells(arena, 4);

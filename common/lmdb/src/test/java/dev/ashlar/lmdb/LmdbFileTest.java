@@ -68,7 +68,7 @@ class LmdbFileTest {
 
   @ParameterizedTest
   @ValueSource(longs = {Long.MAX_VALUE, 1L << 62, (1L << 32) + 2, Integer.MAX_VALUE, 1, -2})
-  void aPageThatCannotBeIsDamage(long page) throws IOException {
+  void impossiblePageNumberIsDamage(long page) throws IOException {
     try (FileChannel channel =
         FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       ByteBuffer size = ByteBuffer.allocate(4).order(ByteOrder.LITTLE_ENDIAN);
@@ -83,7 +83,7 @@ class LmdbFileTest {
   /** The end of such a value would lie behind the largest number there is. */
   @ParameterizedTest
   @ValueSource(longs = {Long.MAX_VALUE, Long.MAX_VALUE - 1, Integer.MAX_VALUE, 1})
-  void aPageOfALongValueThatCannotBeIsDamage(long page) throws IOException {
+  void impossibleOverflowPageNumberIsDamage(long page) throws IOException {
     ByteBuffer all = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
     int key = 0;
     while (all.getInt(key) != Integer.reverseBytes(LONG_KEY)) {

@@ -20,7 +20,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void jumpAheadIsBelievedOnlyAfterADay() {
+  void forwardJumpIsTrustedOnlyAfterADay() {
     ClusterClock clock = lead(0);
     errorMs = 200 * DAY;
     trueMs += DAY;

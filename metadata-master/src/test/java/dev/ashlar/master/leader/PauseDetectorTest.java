@@ -23,7 +23,7 @@ final class PauseDetectorTest {
 
   /** Else servers that are gone would count as alive for as long as duties take long. */
   @Test
-  void workThatTakesLongIsNoPause() {
+  void slowWorkDoesNotCountAsAPause() {
     PauseDetector pulse = new PauseDetector(() -> now);
     for (int i = 0; i < 120; i++) {
       now += PauseDetector.TICK_NS;

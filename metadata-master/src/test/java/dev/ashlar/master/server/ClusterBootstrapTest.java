@@ -97,7 +97,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void oneThatIsSilentIsWaitedFor() throws Exception {
+  void bootstrapWaitsForASilentPeer() throws Exception {
     fresh("m1", 11);
     fresh("m2", 22);
     assertFalse(attempt("m1").formed());
@@ -106,7 +106,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void oneThatIsLateFindsTheClusterThatCountedOnIt() throws Exception {
+  void lateFounderFindsItsCluster() throws Exception {
     fresh("m1", 11);
     fresh("m2", 22);
     fresh("m3", 33);
@@ -142,7 +142,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void aStrangerIsToldToJoin() throws Exception {
+  void unknownMasterIsToldToJoin() throws Exception {
     formAll();
     fresh("m4", 44);
     AshlarException e = assertThrows(AshlarException.class, () -> attempt("m4"));
@@ -160,7 +160,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void anotherMasterAtTheAddressIsSaid() throws Exception {
+  void wrongMasterAtAnAddressIsReported() throws Exception {
     fresh("m1", 11);
     fresh("m3", 33);
     masters.put("m2", new MasterIdentity("mX", 5, "", List.of(), false, false));

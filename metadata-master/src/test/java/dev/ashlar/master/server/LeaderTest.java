@@ -334,7 +334,7 @@ final class LeaderTest {
   }
 
   @Test
-  void aRebuildWhoseOrderWasLostIsOrderedAgain() throws Exception {
+  void lostRebuildOrderIsSentAgain() throws Exception {
     TestCluster.Client client = c.new Client(7);
     MasterReply.Opened o = staged(client);
     commit(client, o, "f");
@@ -374,7 +374,7 @@ final class LeaderTest {
   }
 
   @Test
-  void aReadersWordAloneChangesNothing() throws Exception {
+  void unverifiedReaderReportChangesNothing() throws Exception {
     TestCluster.Client client = c.new Client(8);
     MasterReply.Opened o = staged(client);
     commit(client, o, "f");
@@ -457,7 +457,7 @@ final class LeaderTest {
    * the word of its first delivery, so it must not count as there.
    */
   @Test
-  void aReportThatComesAgainIsNoNews() throws Exception {
+  void replayedReportIsIgnored() throws Exception {
     Differing d = new Differing();
     BlockKey garbage = new BlockKey(d.chunk.chunk(), d.chunk.version(), 99);
     long first = d.digests().number();

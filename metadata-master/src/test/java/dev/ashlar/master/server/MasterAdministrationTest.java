@@ -67,7 +67,7 @@ final class MasterAdministrationTest {
   }
 
   @Test
-  void aMasterThatIsNoneIsNotRemoved() {
+  void unknownMasterCannotBeRemoved() {
     AshlarException e = assertThrows(AshlarException.class, () -> run("remove-master", "m5"));
     assertEquals(ErrorCode.NOT_FOUND, e.code());
   }

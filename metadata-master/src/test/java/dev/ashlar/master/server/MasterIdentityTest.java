@@ -73,7 +73,7 @@ final class MasterIdentityTest {
   }
 
   @Test
-  void aFolderInItsPlaceIsSaid() throws IOException {
+  void directoryInPlaceOfTheFileIsReported() throws IOException {
     saved();
     Files.delete(dir.resolve(MasterIdentity.FILE));
     Files.createDirectory(dir.resolve(MasterIdentity.FILE));

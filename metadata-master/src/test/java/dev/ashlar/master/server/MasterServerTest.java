@@ -71,7 +71,7 @@ final class MasterServerTest {
 
   /** Past the end of the store no master could apply anything, nor start again. */
   @Test
-  void withoutRoomForMoreItDeletes() throws Exception {
+  void fullStoreStillAcceptsDeletions() throws Exception {
     try (TestCluster c = new TestCluster(dir, 1, t -> with(t, "raft", withMap(2 << 20)))) {
       TestCluster.Client client = c.new Client(7);
       long inode = client.mkdir("a");
@@ -114,7 +114,7 @@ final class MasterServerTest {
   private static final Duration HANDED_ROUND = Duration.ofMinutes(3);
 
   @Test
-  void withoutRoomForMoreItLetsOneLeadThatHasSome() throws Exception {
+  void fullLeaderHandsOverToAMasterWithSpace() throws Exception {
     RaftSettings small = withMap(8 << 20);
     try (TestCluster c =
         new TestCluster(dir, 3, t -> t.name().equals("m3") ? t : with(t, "raft", small))) {
@@ -239,7 +239,7 @@ final class MasterServerTest {
    * would be none again.
    */
   @Test
-  void noMasterThatIsThereIsReplacedWhileAnotherIsAway() throws Exception {
+  void runningMasterIsNotReplacedWhileAnotherIsDown() throws Exception {
     try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
       TestCluster.Client client = c.new Client(5);
       String leader = c.leader();

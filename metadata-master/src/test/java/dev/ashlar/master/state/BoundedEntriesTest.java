@@ -173,7 +173,7 @@ final class BoundedEntriesTest {
   }
 
   @Test
-  void nextWriterWaitsForAChangeWhoseWriterDied() {
+  void nextWriterWaitsForTheChangeOfADeadWriter() {
     begin(truncate(), 50);
     StateFixture.done(w.apply(new LogCommand.ExpireSessions(new long[] {StateFixture.CLIENT})));
     StateFixture.refused(ErrorCode.RETRY, w.client(OTHER, new Command.AcquireLease(inode)));

@@ -26,7 +26,7 @@ class BreakLeaseTest {
   }
 
   @Test
-  void sparesAWriterWhoseAttributeDiffers() {
+  void sparesAWriterWithADifferentAttribute() {
 
     StateFixture.done(w.ask(new Command.SetXattr(inode, "user.w", new byte[] {1}, false, false)));
     StateFixture.refused(

@@ -228,7 +228,7 @@ final class CommitFilesTest {
 
   /** Its staged file is gone too, but NOT_FOUND would blame the directory. */
   @Test
-  void aWriterWhoseLeaseWasClosedIsToldSo() {
+  void commitUnderAClosedLeaseIsRefused() {
     upgrade(Route.STAGED);
     CommitFiles commit = command(Route.STAGED, name("f", Condition.ANY));
     StateFixture.done(w.apply(new LogCommand.CloseLeases(new long[] {commit.epoch()})));

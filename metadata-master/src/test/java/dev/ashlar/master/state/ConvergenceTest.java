@@ -210,7 +210,7 @@ final class ConvergenceTest {
   }
 
   @Test
-  void aMoveWhoseTargetDiesIsAbandoned() throws AshlarException {
+  void moveIsAbandonedWhenItsTargetDies() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 4);
     c.write(200);
     c.addDisks("h1", "", 1, 4 * GIB);

@@ -253,7 +253,7 @@ final class HealingPlannerTest {
 
   /** Two blocks with a bad slice each, at different offsets: every byte is there. */
   @Test
-  void blocksThatAreDamagedInPartAreReadAndMadeWholeTogether() {
+  void partlyDamagedBlocksAreReadAndRebuiltTogether() {
     StateFixture w = cluster("xor-2-1", 3);
     long f = w.file(ROOT, "f", 1, w.group(w.firstDisks()));
     for (int i = 0; i < 2; i++) {
@@ -495,7 +495,7 @@ final class HealingPlannerTest {
   }
 
   @Test
-  void groupsInWhichNothingCanBeDoneKeepNoOtherFromBeingLookedAt() {
+  void stalledGroupsDoNotStarveOthers() {
     StateFixture w = cluster("rs-3-2", 5);
     planner = new HealingPlanner(new Limits(10, 64, 1_000));
     for (int g = 1; g <= 3; g++) {
@@ -761,7 +761,7 @@ final class HealingPlannerTest {
   }
 
   @Test
-  void chunksAreLookedAtInBoundedSteps() {
+  void chunksAreScannedInBoundedSteps() {
     StateFixture w = cluster("rs-3-2", 6);
     w.file(ROOT, "f", 50, w.group(w.firstDisks()));
     view.set(Health.LOST, 101);

@@ -10,7 +10,7 @@ final class RosterTest {
    * What is pasted by mistake must not end all masters at the entry that has it, at every start.
    */
   @Test
-  void aNameThatFitsInNoKeyIsNoMaster(@TempDir Path dir) {
+  void overlongNameMatchesNoMaster(@TempDir Path dir) {
     try (StateFixture w = new StateFixture(StoreKind.LMDB.open(dir), "mirror-1")) {
       String name = "x".repeat(600);
       StateFixture.refused(ErrorCode.NOT_FOUND, w.apply(new LogCommand.RetireMaster(name)));

@@ -152,7 +152,7 @@ final class WriterTest {
 
   /** Each next version lacks a block that the last one lacks, and comes before that is rebuilt. */
   @Test
-  void aChunkThatIsAppendedToAndLacksABlockIsWrittenAnewNowAndThen() {
+  void degradedChunkIsPeriodicallyRewrittenOnAppend() {
     MasterReply.Opened o = w.create(ROOT, "f");
     long length = 2L * w.policy.stripeBytes();
     int anew = 0;

@@ -258,7 +258,7 @@ class CorruptionTest {
   }
 
   @Test
-  void writingGoesOnBehindDamageAndSurvives() throws IOException {
+  void writesAfterDamageSurvive() throws IOException {
     String name = clean.list().getLast();
     byte[] content = clean.content(name);
     SimDisk disk = clean.afterKill();

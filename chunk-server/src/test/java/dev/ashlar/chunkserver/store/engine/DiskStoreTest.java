@@ -279,7 +279,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void aDirectoryThatIsNoDiskIsRefused() throws IOException {
+  void foreignDirectoryIsRefused() throws IOException {
     refused("in use", () -> DiskStore.open(dir.resolve("d"), DiskOptions.DEFAULTS));
     Path foreign = Files.createDirectories(dir.resolve("foreign"));
     Files.writeString(foreign.resolve("letter.txt"), "dear");

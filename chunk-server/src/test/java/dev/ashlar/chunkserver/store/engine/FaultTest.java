@@ -223,7 +223,7 @@ class FaultTest {
 
   /** What is found at its path now is another disk's. */
   @Test
-  void aDiskWhoseDirectoryWasSwappedTouchesNothingMore() throws IOException {
+  void diskStopsWritingAfterItsDirectoryIsReplaced() throws IOException {
     byte[] a = random(1, 2 << 20);
     TurnWorld world = new TurnWorld();
     DiskHome home =

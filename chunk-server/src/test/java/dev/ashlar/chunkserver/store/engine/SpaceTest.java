@@ -386,7 +386,7 @@ class SpaceTest {
 
   /** Several disks that share what room there is would all stop half-way. */
   @Test
-  void whereRoomIsShortADiskWaitsForItsTurn() throws IOException {
+  void diskWaitsForItsTurnWhenSpaceIsShort() throws IOException {
     TurnWorld world = new TurnWorld();
     try (DiskStore store = open(world, 16 << 20)) {
       long before = fillAndDeleteMost(world, store, 10);

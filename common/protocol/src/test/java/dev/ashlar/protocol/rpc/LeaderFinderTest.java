@@ -23,7 +23,7 @@ class LeaderFinderTest {
 
   /** A follower may know only the address that the leader had before. */
   @Test
-  void aWrongHintIsNoReasonToAskTheSameMasterAgain() {
+  void wrongHintDoesNotRetryTheSameMaster() {
     finder.hint("a:1", "gone:1");
     assertEquals("gone:1", finder.current());
     finder.failed("gone:1");

@@ -25,7 +25,7 @@ class PayloadPoolTest {
   private final PayloadPool pool = new PayloadPool(later::add);
 
   @Test
-  void aPieceLiesOnPagesAndHasItsExactSize() {
+  void bufferIsPageAlignedAndHasItsExactSize() {
     ByteBuf piece = pool.take(SLOT_BYTES - 3);
     assertEquals(0, piece.readableBytes());
     assertEquals(SLOT_BYTES - 3, piece.maxWritableBytes());

@@ -341,7 +341,7 @@ class RpcServerFaultTest {
   }
 
   @Test
-  void peerThatTakesNoAnswersIsNotReadForEver() throws Exception {
+  void readingStopsIfThePeerReadsNoReplies() throws Exception {
     int requests = 150;
     byte[] megabyte = new byte[1 << 20];
     try (EchoServer server = EchoServer.start();

@@ -72,7 +72,7 @@ class StallGuardTest {
   }
 
   @Test
-  void moreThatWaitsIsNoProgress() {
+  void queueingMoreDoesNotCountAsProgress() {
     for (int i = 0; i < 30; i++) {
       var _ = channel.send(10);
       channel.pass(LIMIT_MS / 20);

@@ -54,7 +54,7 @@ final class TokenIssuerTest {
 
   /** All requests share the key's signer. */
   @Test
-  void tokensMadeAtTheSameTimeAreGood() throws Exception {
+  void concurrentlyIssuedTokensAreValid() throws Exception {
     TokenIssuer signing = signing();
     TokenSigner proof = new TokenSigner(1, SECRET);
     try (ExecutorService threads =

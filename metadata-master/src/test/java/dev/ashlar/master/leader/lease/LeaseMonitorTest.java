@@ -108,7 +108,7 @@ final class LeaseMonitorTest {
 
   /** Whose leases are whose cannot be looked up then, but that they are wanted is heard. */
   @Test
-  void aClientThatIsHeardWhileTheLogStandsStillLosesNothing() throws Exception {
+  void renewingClientKeepsItsLeasesWhileTheLogStalls() throws Exception {
     long epoch = lease("f");
     leases.run(() -> false, wall / 1_000_000);
     for (int i = 0; i < 3; i++) {

@@ -111,7 +111,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void aNewLeaderGivesEverybodyTheFullTime() {
+  void newLeaderGivesEveryServerTheFullTimeout() {
     register(s1);
     seconds(1000);
     liveness = new LivenessTracker(TIMING, topology(), () -> now);
@@ -267,7 +267,7 @@ final class LivenessTrackerTest {
 
   /** Its clock was set back between the two starts, so it seems to be the earlier process. */
   @Test
-  void aServerWhoseClockWasSetBackIsHeardInTheEnd() {
+  void serverIsEventuallyAcceptedAfterItsClockIsSetBack() {
     register(s1);
     FakeServer behind = new FakeServer("s1", 201);
     behind.boot = s1.boot - 1;
@@ -310,7 +310,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void aHeartbeatThatComesAgainIsNoNews() {
+  void replayedHeartbeatIsIgnored() {
     register(s1);
     Heartbeat before = s1.heartbeat();
     s1.state = DiskState.FAILED;
@@ -373,7 +373,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void pausedServerIsNotCalledUnreachable() {
+  void pausedServerIsNotReportedAsUnreachable() {
     run(9, s1, s2);
     run(8, (_, _) -> false, s2);
     beat(s1);
@@ -440,7 +440,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void digestsThatDifferAreComparedAgainAfterLongerAndLongerWaitsUntilTheyAgree() {
+  void differingDigestsAreComparedWithBackoffUntilTheyAgree() {
     register(s1);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     for (int wait = 2; wait <= 64; wait *= 2) {

@@ -31,7 +31,7 @@ final class EntryTest {
   }
 
   @Test
-  void nothingButAnEntryIsRead() {
+  void onlyValidEntriesAreDecoded() {
     byte[] good = new Entry(1, List.of(new byte[] {1, 2})).encode();
     for (int length = 0; length < good.length; length++) {
       ByteBuffer cut = ByteBuffer.wrap(Arrays.copyOf(good, length));

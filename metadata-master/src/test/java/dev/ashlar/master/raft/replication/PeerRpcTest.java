@@ -441,7 +441,7 @@ public final class PeerRpcTest {
   }
 
   @Test
-  void aLeaderWhoseFollowersSyncSlowlyStaysOne() throws Exception {
+  void leaderStaysDespiteSlowFollowerSyncs() throws Exception {
     RaftSettings s = TestGroup.SETTINGS;
     RaftSettings patient =
         new RaftSettings(
@@ -474,7 +474,7 @@ public final class PeerRpcTest {
 
   /** It goes on to say that it leads, which needs no disk. */
   @Test
-  void aLeaderWhoseDiskHangsIsReplaced() throws Exception {
+  void leaderWithAHangingDiskIsReplaced() throws Exception {
     try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       assertEquals(1, group.count("a"));
       RatisReplicator hanging = group.leader();

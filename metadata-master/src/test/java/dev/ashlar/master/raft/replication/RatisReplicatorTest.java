@@ -111,7 +111,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aStoreThatCannotBeTrustedIsMadeAnewFromSnapshotAndLog() throws Exception {
+  void untrustedStoreIsRebuiltFromSnapshotAndLog() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, small())) {
       for (int i = 0; i < 300; i++) {
         g.count("x");
@@ -130,7 +130,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aDamagedStoreIsMadeAnewAndADamagedSnapshotIsReplaced() throws Exception {
+  void damagedStoreIsRebuiltAndDamagedSnapshotIsReplaced() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, small())) {
       for (int i = 0; i < 300; i++) {
         g.count("x");
@@ -245,7 +245,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aLogShorterThanPromisedIsRefusedInWords() throws Exception {
+  void logShorterThanAcknowledgedIsRefusedWithAClearError() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
       for (int i = 0; i < 20; i++) {
         g.count("x");
@@ -284,7 +284,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aPortInUseIsSaidInWords() throws Exception {
+  void portInUseGivesAClearError() throws Exception {
     try (ServerSocket taken = new ServerSocket()) {
       taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       String address = "127.0.0.1:" + taken.getLocalPort();
@@ -348,7 +348,7 @@ final class RatisReplicatorTest {
 
   /** The snapshot has its name, but the log that it replaces is still there. */
   @Test
-  void aFollowerKilledWhileASnapshotWasPutInPlaceGoesOn() throws Exception {
+  void followerRecoversFromAKillDuringSnapshotInstallation() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, small())) {
       g.count("x");
       String away = g.followerName();
@@ -407,7 +407,7 @@ final class RatisReplicatorTest {
 
   /** Else it would live on, and perhaps call itself the leader for ever. */
   @Test
-  void aMasterWhoseLibraryClosedItselfStops() throws Exception {
+  void masterStopsWhenRatisCloses() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
       g.count("x");
       g.get("n1").division().close();
@@ -447,7 +447,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void noMemberIsAddedWhoseRaftPortDoesNotAnswer() throws Exception {
+  void memberWithAnUnreachableRaftPortIsNotAdded() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
       Member nobody = new Member("n2", "127.0.0.1:" + Ports.free());
       AshlarException e = assertThrows(AshlarException.class, () -> g.leader().add(nobody));

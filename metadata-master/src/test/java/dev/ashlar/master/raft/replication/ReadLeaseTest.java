@@ -10,7 +10,7 @@ final class ReadLeaseTest {
   private final ReadLease lease = new ReadLease(100, true);
 
   @Test
-  void thereIsNoneAtFirst() {
+  void leaseIsInitiallyInvalid() {
     assertFalse(lease.valid(1, 0));
   }
 
@@ -22,14 +22,14 @@ final class ReadLeaseTest {
   }
 
   @Test
-  void anOlderSubmissionThatIsAnsweredLaterDoesNotMoveIt() {
+  void lateReplyToAnOlderSubmissionDoesNotChangeTheLease() {
     lease.renew(1, 1000);
     lease.renew(1, 950);
     assertTrue(lease.valid(1, 1060));
   }
 
   @Test
-  void anotherTermHasNone() {
+  void leaseIsValidOnlyInItsOwnTerm() {
     lease.renew(1, 1000);
     assertFalse(lease.valid(2, 1001));
     lease.renew(2, 1010);

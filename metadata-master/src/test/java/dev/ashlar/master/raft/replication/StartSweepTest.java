@@ -149,13 +149,13 @@ final class StartSweepTest {
   private int harmless;
 
   @Test
-  void nothingPromisedIsForgotten() throws IOException {
+  void acknowledgedStateSurvivesDamage() throws IOException {
     sweep(PLACES);
   }
 
   @Test
   @Tag("slow")
-  void nothingPromisedIsForgottenAnywhere() throws IOException {
+  void acknowledgedStateSurvivesDamageAtEveryOffset() throws IOException {
     for (int i = 0; i < Integer.getInteger("ashlar.rounds", 20); i++) {
       sweep(100);
     }
@@ -164,7 +164,7 @@ final class StartSweepTest {
   /** The same after a restart of the machine, with a store that was synced and one that was not. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void nothingPromisedIsForgottenOverARestartOfTheMachine(boolean synced) throws IOException {
+  void acknowledgedStateSurvivesDamageAndAReboot(boolean synced) throws IOException {
     Path before = good;
     Path rebooted = root.resolve("rebooted-" + synced);
     copy(good, rebooted);
@@ -512,7 +512,7 @@ final class StartSweepTest {
 
   /** They come with a snapshot, so no entry of the log has them. */
   @Test
-  void membersThatWereJustReplacedAreKnownFromDamagedOnes() throws IOException {
+  void recentMembershipChangeIsDistinguishedFromDamage() throws IOException {
     Path copy = root.resolve("members");
     copy(good, copy);
     Path file = StartCheck.current(at(copy)).resolve(StartCheck.CONF_FILE);

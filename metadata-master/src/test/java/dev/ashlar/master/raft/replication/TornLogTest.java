@@ -64,7 +64,7 @@ final class TornLogTest {
   }
 
   @Test
-  void aMasterWhoseLogIsDamagedIsRefused() throws Exception {
+  void masterWithADamagedLogIsRefused() throws Exception {
     try (TestGroup g = new TestGroup(root, 1, TestGroup.SETTINGS)) {
       for (int i = 1; i <= 20; i++) {
         assertEquals(i, g.count("a"));
@@ -86,7 +86,7 @@ final class TornLogTest {
   }
 
   @Test
-  void aMasterWhoseFirstStartWasInterruptedStarts() throws Exception {
+  void masterStartsAfterAnInterruptedFirstStart() throws Exception {
     try (TestGroup g = new TestGroup(root, 1, TestGroup.SETTINGS)) {
       assertEquals(1, g.count("a"));
       Path current = openLog(g).resolveSibling(".").normalize();
