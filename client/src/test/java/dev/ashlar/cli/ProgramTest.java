@@ -13,6 +13,7 @@ import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.junit.jupiter.api.Test;
 
+/** Tests the command dispatcher: help, option parsing, error messages and exit codes. */
 class ProgramTest {
   private final TestTerminal terminal = TestTerminal.create();
 
@@ -109,9 +110,9 @@ class ProgramTest {
             List.of("help", "me"))) {
       int before = terminal.err().length();
       assertEquals(ExitCode.USAGE, run(GOOD, wrong.toArray(String[]::new)), wrong::toString);
-      String said = terminal.err().substring(before);
-      assertEquals(1, said.lines().count(), said);
-      assertTrue(said.contains("Try 'bin/ashlar "), said);
+      String message = terminal.err().substring(before);
+      assertEquals(1, message.lines().count(), message);
+      assertTrue(message.contains("Try 'bin/ashlar "), message);
     }
     assertTrue(terminal.err().contains("did you mean 'probe'?"), terminal::err);
   }
@@ -163,7 +164,7 @@ class ProgramTest {
   }
 
   @Test
-  void debuggingShowsTheTrace() {
+  void debugModePrintsTheStackTrace() {
     TestTerminal debug = TestTerminal.create(Map.of("ASHLAR_DEBUG", "1"));
     Body body =
         in -> {

@@ -9,7 +9,7 @@ class ProgressTest {
   private static final long SECOND = 1_000_000_000;
 
   @Test
-  void showsShareRateAndTimeLeft() {
+  void showsPercentageRateAndTimeLeft() {
     assertEquals(
         "put [############............] 50%  512 KiB of 1.00 MiB  0.5 MB/s  1.0 s left",
         Progress.line("put", 0, 1, 1 << 19, 1 << 20, SECOND, 79));

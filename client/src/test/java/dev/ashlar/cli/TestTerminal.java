@@ -9,7 +9,7 @@ import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
-/** A terminal in memory that nobody watches. */
+/** A non-interactive terminal that captures its output in memory. */
 public record TestTerminal(
     Terminal terminal, ByteArrayOutputStream outBytes, ByteArrayOutputStream errBytes) {
   public static TestTerminal create() {
@@ -21,7 +21,7 @@ public record TestTerminal(
     return create(out, out, environment);
   }
 
-  /** One whose output cannot be written. */
+  /** Returns a terminal whose standard output fails with this message. */
   public static TestTerminal failing(String reason) {
     OutputStream failing =
         new OutputStream() {

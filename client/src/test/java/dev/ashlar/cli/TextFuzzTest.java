@@ -30,16 +30,16 @@ class TextFuzzTest {
         });
   }
 
-  /** Whole days fit in what is kept, or are refused: never a shorter time than was meant. */
+  /** A large number of days must never overflow into a shorter duration. */
   @Test
   void durationIsParsedExactlyOrRejected() {
     for (long days = 1; days < 1_000_000_000L; days *= 7) {
-      long meant = days;
+      long expectedDays = days;
       fuzz.give(
           days + "d",
           text -> {
             Duration read = duration(text);
-            assertEquals(meant, read.toDays());
+            assertEquals(expectedDays, read.toDays());
             return read;
           },
           IllegalArgumentException.class);

@@ -36,6 +36,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/**
+ * Tests appends and truncations on a cluster from before extents, whose files consist of fixed
+ * chunks.
+ */
 class AppendTest {
   private static byte[] join(byte[] a, byte[] b) {
     byte[] joined = Arrays.copyOf(a, a.length + b.length);
@@ -83,8 +87,8 @@ class AppendTest {
   }
 
   /**
-   * A stripe is given up to be filled anew, a chunk is handed out to be committed, and then there
-   * is no memory to go on: what is left must not be published.
+   * Memory runs out while a stripe is reloaded, committed or sealed. The incomplete state must
+   * never be published.
    */
   @ParameterizedTest
   @ValueSource(ints = {1000, 200_000}) // in a pack, and in a chunk of its own
@@ -126,7 +130,7 @@ class AppendTest {
       assertThrows(OutOfMemoryError.class, () -> fs.release(sealing));
       noMemoryFor.set(message -> false);
       assertArrayEquals(before, FakeCluster.get(fs, inode));
-      assertEquals(0, fs.heldBytes(), "what nobody can release again");
+      assertEquals(0, fs.heldBytes(), "leaked buffers");
     }
   }
 
@@ -142,7 +146,9 @@ class AppendTest {
     };
   }
 
-  /** The file was cut, and its writer was not told: it must not go on behind the old end. */
+  /**
+   * The truncation succeeded but its reply was lost, so the writer must not append at the old end.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void afterATruncationOfUnknownOutcomeNothingIsAppended(boolean appended) throws Exception {
@@ -158,7 +164,7 @@ class AppendTest {
       cluster.masterFault =
           request ->
               request instanceof MasterRequest.Submit s && s.command() instanceof Command.Truncate
-                  ? happened(cluster, request)
+                  ? applyAndFail(cluster, request)
                   : null;
       assertThrows(AshlarException.class, () -> fs.truncate(handle, 0));
       assertEquals(0, fs.getattr(inode).size());
@@ -174,8 +180,8 @@ class AppendTest {
     }
   }
 
-  /** Carries the request out, and says nothing about it. */
-  private static AshlarException happened(FakeCluster cluster, MasterRequest request) {
+  /** Applies the request, and returns an error that hides its success. */
+  private static AshlarException applyAndFail(FakeCluster cluster, MasterRequest request) {
     try {
       cluster.state.answer(request);
       return new AshlarException(ErrorCode.INTERNAL, "something failed after that");
@@ -314,7 +320,7 @@ class AppendTest {
     }
   }
 
-  /** Bytes of one version must not be followed by those of another, nor stand twice. */
+  /** The result must neither mix two versions nor repeat bytes. */
   @Test
   void readRestartsAfterAVersionChange() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k-64k");
@@ -381,7 +387,7 @@ class AppendTest {
         .forEach(server::drop);
   }
 
-  /** A new version ends the handle's reader, but not under those who read from it. */
+  /** A new version closes the handle's reader, but only after the reads in progress finish. */
   @Test
   void readInProgressSurvivesAVersionChange() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
@@ -393,7 +399,7 @@ class AppendTest {
       FutureTask<byte[]> read = new FutureTask<>(() -> read(fs, handle, 1000));
       Thread reader = Thread.ofVirtual().start(read);
       FakeCluster.await(
-          "asked", () -> cluster.servers.stream().anyMatch(FakeChunkServer::stalling));
+          "a stalled read", () -> cluster.servers.stream().anyMatch(FakeChunkServer::stalling));
       assertEquals(500, fs.truncate(handle, 500).size());
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.NONE));
       assertArrayEquals(content, read.get());
@@ -433,11 +439,11 @@ class AppendTest {
       assertArrayEquals(model, FakeCluster.get(fs, handle.inode()));
 
       cluster.masterFault = full;
-      FileHandle needy = fs.create(Attr.ROOT, "g", 0644, true, "");
+      FileHandle second = fs.create(Attr.ROOT, "g", 0644, true, "");
       AshlarException e =
-          assertThrows(AshlarException.class, () -> fs.append(needy, ByteBuffer.wrap(model)));
+          assertThrows(AshlarException.class, () -> fs.append(second, ByteBuffer.wrap(model)));
       assertEquals(ErrorCode.NO_SPACE, e.code());
-      assertThrows(AshlarException.class, () -> fs.release(needy));
+      assertThrows(AshlarException.class, () -> fs.release(second));
     }
   }
 }

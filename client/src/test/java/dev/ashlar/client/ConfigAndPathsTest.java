@@ -24,15 +24,15 @@ class ConfigAndPathsTest {
     assertThrows(IllegalArgumentException.class, () -> ClientConfig.of("localhost:0"));
     assertThrows(IllegalArgumentException.class, () -> ClientConfig.of(" , "));
     ClientConfig config = ClientConfig.of("localhost:1");
-    int most = PackWriter.MAX_BYTES;
-    assertEquals(most, config.withPacking(most, 1).packBytes());
-    assertThrows(IllegalArgumentException.class, () -> config.withPacking(most + 1, 1));
+    int max = PackWriter.MAX_BYTES;
+    assertEquals(max, config.withPacking(max, 1).packBytes());
+    assertThrows(IllegalArgumentException.class, () -> config.withPacking(max + 1, 1));
     assertThrows(IllegalArgumentException.class, () -> config.withPacking(-1, 1));
     assertEquals(List.of("a:1", "b:2"), ClientConfig.of("a:1, b:2").masters());
   }
 
   @Test
-  void aSingleLoopbackMasterStandsForAllOfALocalCluster() throws Exception {
+  void singleLoopbackAddressExpandsToTheNextPorts() throws Exception {
     assertEquals(
         List.of(
             "127.0.0.1:7420",

@@ -24,27 +24,27 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A chunk server with one disk in memory. Follows the contract to the letter, and refuses what
- * breaks it.
+ * A chunk server with one in-memory disk. It checks requests strictly against the protocol, and can
+ * inject faults.
  */
 final class FakeChunkServer implements AutoCloseable {
   enum Fault {
     NONE,
     /** Every request fails. */
     REFUSE,
-    /** There is no room for anything new. */
+    /** Writes fail with NO_SPACE. */
     FULL,
-    /** The disk is behind: every write is to be sent again later. */
+    /** The disk is overloaded: every write fails with RETRY. */
     BUSY,
-    /** So is one write of four, as it happens. */
+    /** About one write in four fails with RETRY. */
     OFTEN_BUSY,
-    /** Requests are taken and never answered, as by a stopped process. */
+    /** Requests are accepted but not answered, as by a paused process. */
     STALL,
-    /** As {@link #STALL}, but only reads of blocks that are not here. */
+    /** Like {@link #STALL}, but only for reads of missing blocks. */
     STALL_GONE,
-    /** One bit of what is read is wrong. */
+    /** Every read returns one flipped bit. */
     CORRUPT,
-    /** Sealing fails, writing does not. */
+    /** Writes succeed, but sealing fails. */
     NO_SEAL,
     /** Stops answering after the first answered write of each block. */
     STALL_AFTER_FIRST_WRITE
@@ -77,7 +77,7 @@ final class FakeChunkServer implements AutoCloseable {
   private long bytesRead;
   private int refusals;
 
-  /** Bounded, because a writer rightly gives up a server whose backoff adds up to 0.6 s. */
+  /** Kept small, because a writer abandons a server once its backoff adds up to 0.6 s. */
   private int refusalsInARow;
 
   private Random random = new Random(0);
@@ -112,7 +112,7 @@ final class FakeChunkServer implements AutoCloseable {
     }
   }
 
-  /** One bit of this slice of every block is wrong from now on. */
+  /** Flips one bit in this slice of every block that is read from now on. */
   synchronized void badSlice(int slice) {
     badSlice = slice;
   }
@@ -130,13 +130,13 @@ final class FakeChunkServer implements AutoCloseable {
     return reads;
   }
 
-  /** Has {@link Fault#OFTEN_BUSY} depend on the seed. */
+  /** Enables {@link Fault#OFTEN_BUSY} with this random seed. */
   synchronized void oftenBusy(long seed) {
     random = new Random(seed);
     fault = Fault.OFTEN_BUSY;
   }
 
-  /** How often it was too busy. */
+  /** The number of writes that failed with RETRY. */
   synchronized int refusals() {
     return refusals;
   }
@@ -157,7 +157,7 @@ final class FakeChunkServer implements AutoCloseable {
     blocks.remove(key);
   }
 
-  /** Ends the process, so to say; what it stored stays. */
+  /** Simulates a crash: stops serving, but keeps the stored blocks. */
   void die() {
     RpcServer running = server;
     server = null;

@@ -23,7 +23,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Masters and chunk servers on real sockets in this process. */
+/** Fake masters and chunk servers on real sockets in this process. */
 public final class FakeCluster implements AutoCloseable {
   final List<FakeChunkServer> servers = new ArrayList<>();
   final FakeMasterState state;
@@ -32,8 +32,8 @@ public final class FakeCluster implements AutoCloseable {
   /** The error that a master returns for a request, or null to answer normally. */
   volatile Function<MasterRequest, @Nullable AshlarException> masterFault = request -> null;
 
-  /** Whether the answer is lost after the request took effect. */
-  volatile Function<MasterRequest, Boolean> loseAnswer = request -> false;
+  /** Selects the requests that are applied, but whose reply is lost. */
+  volatile Function<MasterRequest, Boolean> loseReply = request -> false;
 
   volatile int leader;
   final AtomicInteger refused = new AtomicInteger();
@@ -67,20 +67,20 @@ public final class FakeCluster implements AutoCloseable {
 
   private void handle(int self, RpcRequest request) {
     request.payload().release();
-    MasterRequest asked = (MasterRequest) request.message();
+    MasterRequest message = (MasterRequest) request.message();
     if (self != leader) {
       refused.incrementAndGet();
       request.fail(ErrorCode.NOT_LEADER, leader < 0 ? "" : address(leader));
       return;
     }
-    AshlarException fault = masterFault.apply(asked);
+    AshlarException fault = masterFault.apply(message);
     if (fault != null) {
       request.fail(fault);
       return;
     }
     try {
-      var reply = state.answer(asked);
-      if (loseAnswer.apply(asked)) {
+      var reply = state.answer(message);
+      if (loseReply.apply(message)) {
         request.fail(ErrorCode.RETRY, "the answer was lost");
       } else {
         request.reply(reply);
@@ -100,7 +100,7 @@ public final class FakeCluster implements AutoCloseable {
       addresses.add(address(i));
     }
     if (addresses.size() == 1) {
-      addresses.add(addresses.getFirst()); // so that the ports after it are not tried
+      addresses.add(addresses.getFirst()); // so that the client does not probe the next ports
     }
     return ClientConfig.of(addresses)
         .withBlockTimeout(Duration.ofSeconds(10))
@@ -111,7 +111,7 @@ public final class FakeCluster implements AutoCloseable {
     return AshlarFileSystem.connect(config());
   }
 
-  /** Seeded bytes. */
+  /** Returns seeded random bytes. */
   static byte[] bytes(long seed, int length) {
     byte[] bytes = new byte[length];
     new Random(seed).nextBytes(bytes);
@@ -148,7 +148,7 @@ public final class FakeCluster implements AutoCloseable {
     }
   }
 
-  /** Waits for something that other threads bring about. */
+  /** Waits up to 20 s for a condition. */
   public static void await(String what, BooleanSupplier condition) {
     long deadline = System.nanoTime() + Duration.ofSeconds(20).toNanos();
     while (!condition.getAsBoolean()) {

@@ -34,8 +34,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A master's state for the client's content and sessions; names live in one flat root directory.
- * Refuses what breaks the contract.
+ * The state of a fake master: sessions, file contents and one flat root directory. It rejects
+ * requests that violate the protocol.
  */
 final class FakeMasterState {
   /** A chunk, committed or staged. */
@@ -162,7 +162,10 @@ final class FakeMasterState {
     return reply;
   }
 
-  /** Which blocks of a chunk have a server that can be written to; asked at each allocation. */
+  /**
+   * Sets the mask of the blocks that get a disk, by chunk index. It is evaluated at each
+   * allocation.
+   */
   synchronized void placed(IntFunction<Long> mask) {
     placed = mask;
   }
@@ -181,9 +184,9 @@ final class FakeMasterState {
           throw new AshlarException(ErrorCode.EXISTS, c.name() + " exists");
         }
         if (!names.containsKey(c.name())) {
-          MasterReply.Opened made = stage(c.policy(), 0);
-          names.put(c.name(), made.attr().inode());
-          yield made;
+          MasterReply.Opened created = stage(c.policy(), 0);
+          names.put(c.name(), created.attr().inode());
+          yield created;
         }
         yield acquire(named(c.name()));
       }
@@ -431,7 +434,9 @@ final class FakeMasterState {
     }
     for (Command.PackedMove m : c.moves()) {
       File file = file(m.inode());
-      check(file.pack == file(m.from()) && file.sliceOffset == m.fromOffset(), "it lies elsewhere");
+      check(
+          file.pack == file(m.from()) && file.sliceOffset == m.fromOffset(),
+          "the file is not at the source of the move");
       file.pack = pack;
       file.sliceOffset = m.offset();
     }
@@ -442,7 +447,7 @@ final class FakeMasterState {
     return files.values().stream().filter(f -> f.pack == pack).toList();
   }
 
-  /** Pages of two packs. */
+  /** Lists packs in pages of two. */
   private MasterReply.Packs packs(long after) {
     List<MasterReply.Pack> packs = new ArrayList<>();
     for (File pack : files.tailMap(after, false).values()) {
@@ -483,7 +488,7 @@ final class FakeMasterState {
           || staged.version != done.version()
           || staged.group != done.group()) {
         throw new AshlarException(
-            ErrorCode.CONFLICT, "chunk " + done.index() + " is not staged so");
+            ErrorCode.CONFLICT, "chunk " + done.index() + " does not match the staged chunk");
       }
       long mask = done.onMember() | done.onReplacement();
       check(Long.bitCount(mask) >= p.minimumBlocks(), "too few blocks of chunk " + done.index());
@@ -497,7 +502,11 @@ final class FakeMasterState {
                   && block.sealed
                   && block.data.length == length
                   && block.root() == done.roots()[i],
-              "block " + i + " of chunk " + done.index() + " is not sealed as said");
+              "block "
+                  + i
+                  + " of chunk "
+                  + done.index()
+                  + " is not sealed with the committed length and root");
         }
         check(length > 0 || done.roots()[i] == 0, "a block without bytes has a root");
       }
@@ -594,7 +603,7 @@ final class FakeMasterState {
     return reports.stream().map(MasterRequest.ReportBad::block).toList();
   }
 
-  /** How often a request was asked, or a command took effect. */
+  /** How many requests of this type were received, or commands of this type applied. */
   synchronized int count(String type) {
     return counts.getOrDefault(type, 0);
   }
@@ -603,7 +612,7 @@ final class FakeMasterState {
     return files.values().stream().mapToInt(f -> f.staged.size()).sum();
   }
 
-  /** The most chunks that one commit had. */
+  /** The largest number of chunks in one commit. */
   synchronized int largestCommit() {
     return largestCommit;
   }

@@ -10,8 +10,8 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 
 /**
- * Connects a client whose clock stands still during requests and skips stalls of the machine, so
- * that no server ever seems slow to it.
+ * Connects a client whose clock stops during requests and skips machine stalls, so that no server
+ * ever appears slow.
  */
 final class InstantNetwork implements AutoCloseable {
   private static final long MAX_STEP_NS = 5_000_000;

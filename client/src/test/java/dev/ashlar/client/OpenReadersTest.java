@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests the read-ahead of many open readers that share one memory budget. */
 final class OpenReadersTest {
   @Test
   void alternatingReadersDoNotRefetchData() throws Exception {
@@ -37,7 +38,7 @@ final class OpenReadersTest {
   }
 
   @Test
-  void idleReadersGiveUpTheirReadAhead() throws Exception {
+  void idleReadersReleaseTheirReadAhead() throws Exception {
     int budget = 16 << 20;
     byte[] content = FakeCluster.bytes(1, 4 << 20);
     try (FakeCluster cluster = new FakeCluster(3, Policy.parse("rs-2-1"));

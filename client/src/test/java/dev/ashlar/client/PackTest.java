@@ -42,13 +42,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Small files that share chunks. */
+/** Tests the packing of small files into shared chunks. */
 class PackTest {
   private static final Policy POLICY = Policy.parse("rs-3-2-16k");
 
-  private static AshlarFileSystem connect(FakeCluster cluster, int leastFiles)
+  private static AshlarFileSystem connect(FakeCluster cluster, int minFiles)
       throws AshlarException {
-    return AshlarFileSystem.connect(cluster.config().withPacking(128 << 10, leastFiles));
+    return AshlarFileSystem.connect(cluster.config().withPacking(128 << 10, minFiles));
   }
 
   /** Files from many threads read back intact, however they were packed. */
@@ -70,7 +70,7 @@ class PackTest {
                 : FakeCluster.withoutExtents(p.width() + 1, p);
         AshlarFileSystem fs = connect(cluster, 2)) {
       Map<String, byte[]> contents = new ConcurrentHashMap<>();
-      together(
+      runInParallel(
           16,
           t -> {
             Random random = new Random(seed + t);
@@ -100,11 +100,11 @@ class PackTest {
     }
   }
 
-  private interface Part {
+  private interface Task {
     void run(int number) throws Exception;
   }
 
-  private static void together(int threads, Part part) throws InterruptedException {
+  private static void runInParallel(int threads, Task task) throws InterruptedException {
     ConcurrentLinkedQueue<Throwable> failures = new ConcurrentLinkedQueue<>();
     List<Thread> all = new ArrayList<>();
     for (int t = 0; t < threads; t++) {
@@ -113,7 +113,7 @@ class PackTest {
           Thread.ofVirtual()
               .start(() -> {
                 try {
-                  part.run(number);
+                  task.run(number);
                 } catch (Throwable e) {
                   failures.add(e);
                 }
@@ -125,7 +125,7 @@ class PackTest {
     assertTrue(failures.isEmpty(), () -> failures.toString());
   }
 
-  /** Appending copies a file out of its pack; cutting and extending leave it there. */
+  /** Appending copies a file out of its pack. Truncating or extending it does not. */
   @Test
   void packedFilesCanBeChanged() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
@@ -151,15 +151,15 @@ class PackTest {
       assertEquals(0b11111, cluster.state.present(inode, 0), "it has a chunk of its own now");
 
       fs.truncate(inode, POLICY.chunkBytes() + 10);
-      FileHandle behind = fs.open(inode, OpenMode.APPEND);
-      fs.append(behind, ByteBuffer.wrap(more));
-      fs.release(behind);
+      FileHandle appender = fs.open(inode, OpenMode.APPEND);
+      fs.append(appender, ByteBuffer.wrap(more));
+      fs.release(appender);
       assertArrayEquals(more, FakeCluster.get(fs, inode, POLICY.chunkBytes() + 10, more.length));
       assertArrayEquals(all, FakeCluster.get(fs, inode, 0, all.length));
     }
   }
 
-  /** Bytes behind the slice of a file, in chunks of its own, while its first ones are packed. */
+  /** A file keeps its packed prefix and stores later bytes in its own chunks. */
   @Test
   void packedFileCanGrowIntoChunks() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
@@ -192,14 +192,14 @@ class PackTest {
     }
   }
 
-  /** Neither those that would share a pack with its files, nor the packs after it. */
+  /** A lost pack blocks neither its batch nor later packs. */
   @Test
   void lostPackDoesNotBlockRepackingOfOthers() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       long lost = putSparse(fs, "lost", "mirror-2-16k");
       cluster.servers.forEach(s -> s.keys().forEach(s::drop));
-      long beside = putSparse(fs, "beside", "mirror-2-16k");
+      long sameBatch = putSparse(fs, "beside", "mirror-2-16k");
       long after = putSparse(fs, "after", "rs-3-2-16k");
       int before = cluster.state.count("CommitPack");
 
@@ -207,7 +207,7 @@ class PackTest {
       AshlarException e = assertThrows(AshlarException.class, () -> repacker.round(() -> true));
       assertEquals(ErrorCode.DATA_LOST, e.code());
       assertEquals(2, cluster.state.count("CommitPack") - before);
-      for (long inode : new long[] {beside, after}) {
+      for (long inode : new long[] {sameBatch, after}) {
         assertArrayEquals(
             Arrays.copyOf(FakeCluster.bytes(1, 10_000), 1000), FakeCluster.get(fs, inode));
       }
@@ -221,7 +221,7 @@ class PackTest {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       for (int i = 0; i < 100; i++) {
-        putSparse(fs, "f" + i, "mirror-2-16k-16k"); // sixteen of them fill a new one
+        putSparse(fs, "f" + i, "mirror-2-16k-16k"); // sixteen of these fill a new pack
       }
       int before = cluster.state.count("CommitPack");
       AtomicInteger copied = new AtomicInteger();
@@ -233,7 +233,7 @@ class PackTest {
             return null;
           };
       assertEquals(100, new Compactor(fs, Duration.ZERO).round(() -> true));
-      assertTrue(copied.get() > 0, "before the last page was asked for");
+      assertTrue(copied.get() > 0, "copying must start before the last page is listed");
     }
   }
 
@@ -251,7 +251,7 @@ class PackTest {
     }
   }
 
-  /** A file in a pack of its own, of which most is cut off. */
+  /** Puts a file into its own pack, and truncates it so that most of the pack is dead. */
   private static long putSparse(AshlarFileSystem fs, String name, String policy)
       throws AshlarException {
     byte[] content = FakeCluster.bytes(1, 10_000);
@@ -261,29 +261,32 @@ class PackTest {
     return inode;
   }
 
-  /** A pack whose disks, or whose lease, went before its commit is written again. */
+  /** A pack is written again if it loses its disks or its lease before the commit. */
   @ParameterizedTest
   @ValueSource(strings = {"CONFLICT", "LEASE_LOST"})
-  void aPackThatWasDroppedIsWrittenAgain(String code) throws Exception {
+  void packIsRewrittenAfterARejectedCommit(String code) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
-      AtomicInteger asked = new AtomicInteger();
+      AtomicInteger commits = new AtomicInteger();
       cluster.masterFault =
           request ->
               request instanceof MasterRequest.Submit s
                       && s.command() instanceof CommitFiles
-                      && asked.incrementAndGet() < 3
+                      && commits.incrementAndGet() < 3
                   ? new AshlarException(ErrorCode.valueOf(code), "gone")
                   : null;
       byte[] content = FakeCluster.bytes(1, 1000);
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertEquals(3, asked.get());
+      assertEquals(3, commits.get());
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
     }
   }
 
-  /** Writers that were answered together return together, so the first waits for the rest. */
+  /**
+   * Writers that were acknowledged together tend to write again together, so the first waits for
+   * the others.
+   */
   @Test
   void aPackWaitsForAsManyFilesAsTheLastOneHad() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -295,25 +298,25 @@ class PackTest {
                 new StillWorld(true),
                 toMasters,
                 toServers)) {
-      CountDownLatch othersWait = new CountDownLatch(1);
+      CountDownLatch othersQueued = new CountDownLatch(1);
       cluster.masterFault =
           request -> {
             if (request instanceof MasterRequest.Submit s && s.command() instanceof CommitFiles) {
-              await(othersWait);
+              await(othersQueued);
             }
             return null;
           };
-      List<Thread> callers = new ArrayList<>(List.of(putting(fs, "first")));
+      List<Thread> callers = new ArrayList<>(List.of(startPut(fs, "first")));
       FakeCluster.await("the first to commit", () -> cluster.state.count("Stage") == 1);
       for (int round = 0; round < 5; round++) {
         for (int i = 0; i < 3; i++) {
-          Thread caller = putting(fs, "f" + round + "-" + i);
+          Thread caller = startPut(fs, "f" + round + "-" + i);
           callers.add(caller);
           if (round == 0 || i < 2) {
-            FakeCluster.await("it to wait", () -> waitsForItsPack(caller));
+            FakeCluster.await("the put to wait for its pack", () -> waitsForItsPack(caller));
           }
         }
-        othersWait.countDown();
+        othersQueued.countDown();
         for (Thread caller : callers) {
           assertTrue(caller.join(Duration.ofMinutes(1)));
         }
@@ -323,13 +326,13 @@ class PackTest {
   }
 
   /**
-   * The pack is asked for on behalf of one directory, which may be gone, or have a policy for which
-   * too few servers are left.
+   * A pack is staged for one directory, which may have been deleted or have a policy that needs
+   * more servers.
    */
   @ParameterizedTest
   @ValueSource(strings = {"NOT_FOUND", "UNAVAILABLE"})
   void refusedPackFailsOnlyTheFilesOfItsDirectory(String code) throws Exception {
-    World clocked = // the client tries again for a while
+    World clocked = // the client retries until its deadline
         new StillWorld() {
           @Override
           public long nanoTime() {
@@ -353,7 +356,7 @@ class PackTest {
                 clocked,
                 toMasters,
                 toServers)) {
-      CountDownLatch othersWait = new CountDownLatch(1);
+      CountDownLatch othersQueued = new CountDownLatch(1);
       long gone = 77;
       cluster.masterFault =
           request -> {
@@ -361,19 +364,20 @@ class PackTest {
               return null;
             }
             if (s.command() instanceof CommitFiles) {
-              await(othersWait);
+              await(othersQueued);
             }
             return s.command() instanceof Command.Stage stage && stage.policyParent() == gone
                 ? new AshlarException(ErrorCode.valueOf(code), "nothing for " + gone)
                 : null;
           };
-      // Of another policy, so that the pack staged with its commit does not suit the others.
-      Future<Attr> first = waiting(fs, Attr.ROOT, "first", "mirror-2-16k");
-      Future<Attr> refused = waiting(fs, gone, "refused", "");
-      Future<Attr> beside = waiting(fs, Attr.ROOT, "beside", "");
-      othersWait.countDown();
+      // The first file has another policy, so the others cannot use the pack that its commit
+      // stages.
+      Future<Attr> first = startPutAndAwaitQueued(fs, Attr.ROOT, "first", "mirror-2-16k");
+      Future<Attr> refused = startPutAndAwaitQueued(fs, gone, "refused", "");
+      Future<Attr> sameBatch = startPutAndAwaitQueued(fs, Attr.ROOT, "beside", "");
+      othersQueued.countDown();
       assertEquals(1000, first.get(1, TimeUnit.MINUTES).size());
-      assertEquals(1000, beside.get(1, TimeUnit.MINUTES).size());
+      assertEquals(1000, sameBatch.get(1, TimeUnit.MINUTES).size());
       ExecutionException e =
           assertThrows(ExecutionException.class, () -> refused.get(1, TimeUnit.MINUTES));
       assertEquals(
@@ -381,8 +385,8 @@ class PackTest {
     }
   }
 
-  /** A file that is being put by a thread of its own, which waits for the pack. */
-  private static Future<Attr> waiting(
+  /** Starts a put on a new thread, and returns once it is waiting for its pack. */
+  private static Future<Attr> startPutAndAwaitQueued(
       AshlarFileSystem fs, long parent, String name, String policy) {
     FutureTask<Attr> put =
         new FutureTask<>(() -> {
@@ -393,11 +397,11 @@ class PackTest {
           }
         });
     Thread caller = Thread.ofPlatform().name("putting-" + name).daemon().start(put);
-    FakeCluster.await("it to wait", () -> waitsForItsPack(caller));
+    FakeCluster.await("the put to wait for its pack", () -> waitsForItsPack(caller));
     return put;
   }
 
-  /** The thread that writes packs may not come to be: the next file needs one all the same. */
+  /** Starting the pack writer's thread can fail. The next put must start another. */
   @Test
   void failedThreadStartDoesNotBlockLaterFiles() throws Exception {
     AtomicBoolean noMemory = new AtomicBoolean(true);
@@ -418,12 +422,15 @@ class PackTest {
             AshlarFileSystem.connect(
                 cluster.config().withPacking(128 << 10, 1), world, toMasters, toServers)) {
       assertThrows(OutOfMemoryError.class, () -> FakeCluster.put(fs, "f", new byte[10]));
-      together(1, _ -> assertEquals(20, FakeCluster.put(fs, "g", new byte[20]).size()));
-      assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"), "it was refused");
+      runInParallel(1, _ -> assertEquals(20, FakeCluster.put(fs, "g", new byte[20]).size()));
+      assertThrows(
+          AshlarException.class,
+          () -> fs.lookup(Attr.ROOT, "f"),
+          "the failed put must not be committed");
     }
   }
 
-  private static Thread putting(AshlarFileSystem fs, String name) {
+  private static Thread startPut(AshlarFileSystem fs, String name) {
     return Thread.ofPlatform()
         .name("putting-" + name)
         .daemon()
@@ -451,17 +458,17 @@ class PackTest {
     }
   }
 
-  /** It would replace what its caller was told to be written since. Alone, and in a pack. */
+  /** A late commit would overwrite a newer put. Tested with and without packing. */
   @ParameterizedTest
   @ValueSource(ints = {2, 1})
-  void aPutThatWasInterruptedIsNotCommittedLater(int leastFiles) throws Exception {
+  void aPutThatWasInterruptedIsNotCommittedLater(int minFiles) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
-        AshlarFileSystem fs = connect(cluster, leastFiles)) {
+        AshlarFileSystem fs = connect(cluster, minFiles)) {
       FakeChunkServer slow = cluster.servers.get(4);
       slow.fault(FakeChunkServer.Fault.STALL);
       FutureTask<Attr> put = new FutureTask<>(() -> FakeCluster.put(fs, "f", new byte[1000]));
       Thread caller = Thread.ofPlatform().daemon().start(put);
-      FakeCluster.await("it to be written", slow::stalling);
+      FakeCluster.await("the write to reach the server", slow::stalling);
       caller.interrupt();
       ExecutionException e =
           assertThrows(ExecutionException.class, () -> put.get(1, TimeUnit.MINUTES));
@@ -474,12 +481,12 @@ class PackTest {
       assertArrayEquals(newer, FakeCluster.get(fs, fs.lookup(Attr.ROOT, "f").inode()));
       assertTrue(
           String.valueOf(e.getMessage())
-              .contains(leastFiles == 1 ? "nothing was changed" : "Interrupted"),
+              .contains(minFiles == 1 ? "nothing was changed" : "Interrupted"),
           e::getMessage);
     }
   }
 
-  /** The outcome of the commit is not known yet. */
+  /** The commit may already have been applied, so the writer cannot report a failure. */
   @Test
   void writerInterruptedDuringTheCommitWaitsForTheOutcome() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -504,14 +511,14 @@ class PackTest {
       Thread caller = Thread.ofPlatform().daemon().start(put);
       await(committing);
       caller.interrupt();
-      FakeCluster.await("it to notice", () -> !caller.isInterrupted());
+      FakeCluster.await("the caller to notice the interrupt", () -> !caller.isInterrupted());
       interrupted.countDown();
       assertEquals(1000, put.get(1, TimeUnit.MINUTES).size());
       assertTrue(stillInterrupted.get());
     }
   }
 
-  /** An answer that is lost says nothing about the command: it must not be carried out again. */
+  /** After a lost reply the client resends the commit, which must not be applied twice. */
   @Test
   void packIsCommittedOnceDespiteALostReply() throws Exception {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
@@ -519,13 +526,13 @@ class PackTest {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       Random random = new Random(seed);
-      cluster.loseAnswer =
+      cluster.loseReply =
           request -> {
             synchronized (random) {
               return random.nextInt(3) == 0;
             }
           };
-      together(
+      runInParallel(
           4,
           t -> {
             for (int i = 0; i < 5; i++) {

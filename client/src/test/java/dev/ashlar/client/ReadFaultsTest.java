@@ -40,7 +40,7 @@ class ReadFaultsTest {
     GONE
   }
 
-  private static void inflict(FakeCluster cluster, Loss loss, int server) {
+  private static void injectLoss(FakeCluster cluster, Loss loss, int server) {
     FakeChunkServer victim = cluster.servers.get(server);
     switch (loss) {
       case REFUSED -> victim.fault(FakeChunkServer.Fault.REFUSE);
@@ -52,7 +52,7 @@ class ReadFaultsTest {
 
   @ParameterizedTest
   @EnumSource(Loss.class)
-  void everyPatternOfLossesWithinThePolicyIsInvisible(Loss loss) throws Exception {
+  void readsSurviveEveryPatternOfLossesWithinThePolicy(Loss loss) throws Exception {
     long seed = System.nanoTime();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
@@ -72,7 +72,7 @@ class ReadFaultsTest {
         }
         for (int i = 0; i < POLICY.width(); i++) {
           if ((pattern >> i & 1) == 1) {
-            inflict(cluster, loss, i);
+            injectLoss(cluster, loss, i);
           }
         }
         for (int f = 0; f < sizes.length; f++) {
@@ -104,7 +104,10 @@ class ReadFaultsTest {
     }
   }
 
-  /** Every byte is there, but no block is good as a whole, nor half a megabyte of it. */
+  /**
+   * More blocks are damaged than the policy tolerates, but each in a different slice, so every byte
+   * is recoverable.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-2-1", "xor-2-1", "rs-3-2-16k"})
   void blocksWithDifferentBadSlicesAreReadTogether(String text) throws Exception {
@@ -129,9 +132,9 @@ class ReadFaultsTest {
             AshlarFileSystem.connect(cluster.config().withBlockTimeout(Duration.ofMillis(300)))) {
       Attr attr = FakeCluster.put(fs, "f", FakeCluster.bytes(1, 3 * STRIPE));
       for (int i = 0; i < POLICY.m(); i++) {
-        inflict(cluster, Loss.GONE, i);
+        injectLoss(cluster, Loss.GONE, i);
       }
-      inflict(cluster, last, POLICY.m());
+      injectLoss(cluster, last, POLICY.m());
       AshlarException e =
           assertThrows(AshlarException.class, () -> FakeCluster.get(fs, attr.inode()));
       boolean away = last == Loss.STALLED;
@@ -145,7 +148,7 @@ class ReadFaultsTest {
     }
   }
 
-  /** Its blocks may have moved while the first attempt outlasted all patience. */
+  /** The blocks may have moved while a slow first attempt used up the deadline. */
   @Test
   void locationsAreRefreshedBeforeALossIsReported() throws Exception {
     AtomicLong passedNs = new AtomicLong();
@@ -194,12 +197,15 @@ class ReadFaultsTest {
     }
   }
 
-  /** A server that was late once is asked again beside others, until it answers. */
+  /**
+   * After one slow reply, a server only gets probes in parallel with reads from others, until it
+   * responds.
+   */
   @Test
   @Timeout(60)
   void unresponsiveServerDelaysOnlyOneRead() throws Exception {
     AtomicLong passedNs = new AtomicLong();
-    AtomicInteger asked = new AtomicInteger();
+    AtomicInteger requests = new AtomicInteger();
     StillWorld world =
         new StillWorld() {
           @Override
@@ -219,8 +225,9 @@ class ReadFaultsTest {
               (address, message, payload, timeout) -> {
                 if (message instanceof ChunkRequest.ReadBlock
                     && address.equals(silent.address())
-                    && asked.incrementAndGet() == 1) {
-                  passedNs.addAndGet(Duration.ofSeconds(1).toNanos()); // and never again
+                    && requests.incrementAndGet() == 1) {
+                  passedNs.addAndGet(
+                      Duration.ofSeconds(1).toNanos()); // only the first request is slow
                 }
                 return toServers.send(address, message, payload, timeout);
               })) {
@@ -229,7 +236,7 @@ class ReadFaultsTest {
         silent.fault(FakeChunkServer.Fault.STALL);
         for (int expected : new int[] {1, 1, 2, 2}) {
           assertArrayEquals(content, FakeCluster.get(fs, inode));
-          assertEquals(expected, asked.get());
+          assertEquals(expected, requests.get());
           if (expected == 1) {
             passedNs.addAndGet(Duration.ofMillis(200).toNanos());
           }
@@ -239,7 +246,7 @@ class ReadFaultsTest {
     }
   }
 
-  /** Where a block is now is only good to know for what is read next. */
+  /** Refreshing the block locations helps only later reads, so this read must not wait for it. */
   @Test
   void bufferedDataIsReadWithoutAMaster() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -247,7 +254,7 @@ class ReadFaultsTest {
       byte[] content = FakeCluster.bytes(1, 3 * STRIPE);
       Attr attr = FakeCluster.put(fs, "f", content);
       try (FileReader reader = fs.reader(attr.inode())) {
-        inflict(cluster, Loss.GONE, 0);
+        injectLoss(cluster, Loss.GONE, 0);
         cluster.masters.forEach(RpcServer::close);
         ByteBuffer target = ByteBuffer.allocate(content.length);
         assertEquals(content.length, reader.read(0, target));

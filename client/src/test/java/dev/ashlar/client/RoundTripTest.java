@@ -15,6 +15,7 @@ import java.util.Set;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Puts and reads back files with sizes around the slice, cell, stripe and chunk boundaries. */
 class RoundTripTest {
   private static final int SLICE = 16 << 10;
 
@@ -96,7 +97,10 @@ class RoundTripTest {
     }
   }
 
-  /** Copies of old or reproducible files have it, and to the masters 0 means now. */
+  /**
+   * Reproducible builds give files the time 0, which the masters would take to mean the current
+   * time.
+   */
   @ParameterizedTest
   @ValueSource(ints = {0, 1000, 200_000})
   void fileModifiedAtTheEpochKeepsItsDate(int size) throws Exception {

@@ -27,6 +27,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/**
+ * Tests the client's session with the masters: leader discovery, retries, lost replies and expiry.
+ */
 class SessionTest {
   private static final Policy POLICY = Policy.parse("xor-2-1-16k");
 
@@ -37,7 +40,7 @@ class SessionTest {
     Random random = new Random(seed);
     try (FakeCluster cluster = new FakeCluster(3, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.loseAnswer =
+      cluster.loseReply =
           request -> {
             synchronized (random) {
               return random.nextInt(3) == 0;
@@ -95,27 +98,27 @@ class SessionTest {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.leader = -1;
-      AtomicInteger asked = new AtomicInteger();
-      Thread elects =
+      AtomicInteger requests = new AtomicInteger();
+      Thread election =
           Thread.ofVirtual()
               .start(() -> {
-                FakeCluster.await("questions", () -> cluster.refused.get() > 5);
+                FakeCluster.await("several refused requests", () -> cluster.refused.get() > 5);
                 cluster.leader = 2;
-                asked.set(cluster.refused.get());
+                requests.set(cluster.refused.get());
               });
       FakeCluster.put(fs, "f", new byte[100]);
-      assertTrue(elects.join(Duration.ofSeconds(10)));
-      assertTrue(asked.get() > 5);
+      assertTrue(election.join(Duration.ofSeconds(10)));
+      assertTrue(requests.get() > 5);
     }
   }
 
-  /** The commit was carried out, its answer lost, and then no master leads any more. */
+  /** The commit is applied, its reply is lost, and then there is no leader. */
   @Test
   void unknownOutcomeIsNeverReportedAsARefusal() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withMasterDeadline(Duration.ofMillis(500)))) {
-      cluster.loseAnswer =
+      cluster.loseReply =
           request -> {
             if (isCommit(request)) {
               cluster.leader = -1;
@@ -131,9 +134,9 @@ class SessionTest {
 
   @Test
   void unreachableMastersGiveAClearError() throws Exception {
-    ClientConfig nobody =
+    ClientConfig unreachable =
         ClientConfig.of("127.0.0.1:1,127.0.0.1:2").withMasterDeadline(Duration.ofMillis(200));
-    try (AshlarFileSystem fs = AshlarFileSystem.connect(nobody)) {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(unreachable)) {
       AshlarException e = assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
       assertEquals(ErrorCode.UNAVAILABLE, e.code());
       assertTrue(e.getMessage().contains("127.0.0.1:1"), e.getMessage());
@@ -156,7 +159,7 @@ class SessionTest {
     }
   }
 
-  /** A master that does not lead has done nothing, whoever leads after it. */
+  /** A NOT_LEADER reply proves that the command was not applied, so its outcome is not in doubt. */
   @Test
   void aSessionThatExpiredUnderAnotherLeaderIsReplaced() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY, 3);
@@ -168,7 +171,9 @@ class SessionTest {
     }
   }
 
-  /** The commit was carried out and its answer lost; what comes after that says nothing of it. */
+  /**
+   * The commit is applied and its reply is lost. A later error must not be reported as its outcome.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void lostReplyIsNeverReportedAsARefusal(boolean interrupted) throws Exception {
@@ -189,7 +194,7 @@ class SessionTest {
                   return toMasters.send(address, message, payload, timeout);
                 },
                 toServers)) {
-      cluster.loseAnswer =
+      cluster.loseReply =
           request -> {
             if (isCommit(request) && !interrupted) {
               cluster.state.expireSessions();
@@ -208,38 +213,41 @@ class SessionTest {
     return message instanceof MasterRequest.Submit s && s.command() instanceof CommitFiles;
   }
 
-  /** A snapshot may take minutes; given up too early, it would be begun anew by every master. */
+  /**
+   * A snapshot may take minutes. After an early timeout, the retry would start another one on the
+   * next master.
+   */
   @Test
   void administrativeActionMayUseTheWholeDeadline() throws Exception {
-    Queue<Duration> allowed = new ConcurrentLinkedQueue<>();
-    ClientConfig patient = ClientConfig.of("127.0.0.1:1").withMasterDeadline(Duration.ofMinutes(3));
+    Queue<Duration> timeouts = new ConcurrentLinkedQueue<>();
+    ClientConfig config = ClientConfig.of("127.0.0.1:1").withMasterDeadline(Duration.ofMinutes(3));
     RpcSender masters =
         (address, message, payload, timeout) -> {
-          allowed.add(timeout);
+          timeouts.add(timeout);
           return CompletableFuture.failedFuture(new AshlarException(ErrorCode.INVALID, "no"));
         };
     try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(patient, new StillWorld(), masters, masters)) {
+        AshlarFileSystem.connect(config, new StillWorld(), masters, masters)) {
       assertThrows(AshlarException.class, () -> fs.admin().administer("snapshot", List.of()));
     }
-    assertEquals(List.of(Duration.ofMinutes(3)), List.copyOf(allowed));
+    assertEquals(List.of(Duration.ofMinutes(3)), List.copyOf(timeouts));
   }
 
   @Test
   void refusedCommandIsNotRetried() throws Exception {
     try (FakeCluster cluster = new FakeCluster(3, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
-      AtomicInteger asked = new AtomicInteger();
+      AtomicInteger requests = new AtomicInteger();
       cluster.masterFault =
           request -> {
             if (request instanceof MasterRequest.Lookup) {
-              asked.incrementAndGet();
+              requests.incrementAndGet();
               return new AshlarException(ErrorCode.PERMISSION, "no");
             }
             return null;
           };
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
-      assertEquals(1, asked.get());
+      assertEquals(1, requests.get());
     }
   }
 }

@@ -9,9 +9,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.random.RandomGenerator;
 
 /**
- * The world as it is, but that its clocks stand still: so what depends on a pause does not depend
- * on the machine. Who sleeps, sleeps for ever; in a patient one who waits for a signal, waits for
- * it as long as it takes.
+ * The real world with frozen clocks, so that tests do not depend on the machine's speed. A sleep
+ * never ends. If {@code patient} is set, a wait for a signal lasts up to a minute, whatever its
+ * timeout.
  */
 public class StillWorld implements World {
   private final World real = RealWorld.INSTANCE;

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * The cost of operations in requests and garbage, which is independent of machine speed. A figure
- * that grows is a regression until somebody says why it is not.
+ * Measures operations in requests and allocated bytes, which do not depend on the machine's speed.
+ * Treat any increase as a regression unless it can be justified.
  */
 class WorkPerOperationTest {
   private static final Policy POLICY = Policy.parse("rs-6-3");
@@ -42,7 +42,7 @@ class WorkPerOperationTest {
     toServers = new RpcClient("client-to-chunk-server", Role.CHUNK_SERVER);
     fs = AshlarFileSystem.connect(cluster.config(), new StillWorld(), toMasters, toServers);
     FakeCluster.put(fs, "opens the session", new byte[1]);
-    mark();
+    resetCounts();
   }
 
   @AfterEach
@@ -53,7 +53,7 @@ class WorkPerOperationTest {
     cluster.close();
   }
 
-  private void mark() {
+  private void resetCounts() {
     commands = cluster.state.count("Submit");
     queries = cluster.state.count("GetExtents");
     writes = cluster.servers.stream().mapToInt(FakeChunkServer::writes).sum();
@@ -79,18 +79,24 @@ class WorkPerOperationTest {
     Attr attr = FakeCluster.put(fs, "f", content, alone);
     assertEquals(2, commands(), "stage and commit");
     assertEquals(4, writes(), "one block and its parity, sealed with the last bytes");
-    mark();
+    resetCounts();
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
     assertEquals(1, cluster.state.count("GetExtents") - queries);
-    assertEquals(1, reads(), "the block that has it, hedges aside");
+    assertEquals(1, reads(), "only the data block is read");
     try (FileReader reader = fs.reader("/f")) {
       assertEquals(SMALL, reader.attr().size());
     }
-    assertEquals(1, cluster.state.count("OpenExtents"), "its name and its places in one question");
+    assertEquals(
+        1,
+        cluster.state.count("OpenExtents"),
+        "one request resolves the name and returns the locations");
     assertEquals(1, cluster.state.count("GetExtents") - queries);
   }
 
-  /** One command each, and one more for the first, which nothing was staged for. */
+  /**
+   * Each file takes one command. The first takes two, because no earlier commit has staged its
+   * chunk.
+   */
   @Test
   void costOfSequentialSmallFiles() throws Exception {
     int files = 60;
@@ -107,18 +113,18 @@ class WorkPerOperationTest {
     Attr attr = FakeCluster.put(fs, "f", content, StageOptions.DEFAULT.withExpectedSize(LARGE));
     assertEquals(2, commands());
     assertEquals(18, writes(), "two pieces of 1 MiB for each of 9 blocks");
-    mark();
+    resetCounts();
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
     assertEquals(1, cluster.state.count("GetExtents") - queries);
     assertEquals(12, reads(), "two for each of 6 blocks");
-    mark();
+    resetCounts();
     try (FileReader reader = fs.reader(attr.inode())) {
       assertEquals(LARGE / 2, reader.read(LARGE / 2, ByteBuffer.allocate(LARGE / 2)));
     }
     assertEquals(6, reads(), "also for one read into a buffer");
   }
 
-  /** Cells and pieces are taken from a pool: what is left does not grow with the bytes. */
+  /** Buffers come from a pool, so allocations must stay far below the file's size. */
   @Test
   void allocationsOnTheCallingThread() throws Exception {
     byte[] content = FakeCluster.bytes(1, LARGE);
@@ -142,7 +148,7 @@ class WorkPerOperationTest {
     }
   }
 
-  /** Takes everything. */
+  /** Discards all bytes. */
   private static final class Sink implements WritableByteChannel {
     @Override
     public int write(ByteBuffer from) {
@@ -166,7 +172,7 @@ class WorkPerOperationTest {
 
   private static long allocated(Work work) throws Exception {
     ResourceLeakDetector.Level level = ResourceLeakDetector.getLevel();
-    ResourceLeakDetector.setLevel(ResourceLeakDetector.Level.DISABLED); // it makes garbage
+    ResourceLeakDetector.setLevel(ResourceLeakDetector.Level.DISABLED); // leak detection allocates
     try {
       ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
       long before = threads.getCurrentThreadAllocatedBytes();

@@ -58,7 +58,7 @@ class WriteFaultsTest {
     }
   }
 
-  /** Otherwise the blocks would have to be rebuilt, by the same disks. */
+  /** Dropping the blocks would not help, because the same busy disks would have to rebuild them. */
   @Test
   void busyDisksMakeAPutSlowAndLoseNoBlock() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
@@ -68,9 +68,9 @@ class WriteFaultsTest {
       FutureTask<Attr> put = new FutureTask<>(() -> FakeCluster.put(fs, "f", content));
       Thread.ofPlatform().daemon().start(put);
       FakeCluster.await(
-          "all to be asked again", () -> cluster.servers.stream().allMatch(s -> s.refusals() > 3));
+          "retries on all servers", () -> cluster.servers.stream().allMatch(s -> s.refusals() > 3));
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.NONE));
-      wholeAfterRefusals(cluster, fs, put.get(), content);
+      assertAllBlocksStored(cluster, fs, put.get(), content);
     }
   }
 
@@ -85,25 +85,25 @@ class WriteFaultsTest {
       cluster.servers.forEach(s -> s.oftenBusy(seed + s.disk()));
       byte[] content = FakeCluster.bytes(seed, 300 * STRIPE + 99);
       Attr attr = FakeCluster.put(fs, "f", content);
-      wholeAfterRefusals(cluster, fs, attr, content);
+      assertAllBlocksStored(cluster, fs, attr, content);
 
       FileHandle handle = fs.open(attr.inode(), OpenMode.APPEND);
       fs.append(handle, ByteBuffer.wrap(content));
       fs.release(handle);
       byte[] twice = Arrays.copyOf(content, 2 * content.length);
       System.arraycopy(content, 0, twice, content.length, content.length);
-      wholeAfterRefusals(cluster, fs, attr, twice);
+      assertAllBlocksStored(cluster, fs, attr, twice);
     }
   }
 
-  private static void wholeAfterRefusals(
+  private static void assertAllBlocksStored(
       FakeCluster cluster, AshlarFileSystem fs, Attr attr, byte[] content) throws IOException {
     assertTrue(cluster.servers.stream().anyMatch(s -> s.refusals() > 0));
     assertEquals(0, fs.stats().givenUpBlocks());
     assertEquals(0, fs.stats().restartedChunks());
     assertEquals(0b11111, cluster.state.present(attr.inode(), 0));
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-    FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+    FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
   }
 
   @Test
@@ -121,8 +121,8 @@ class WriteFaultsTest {
   }
 
   /**
-   * A machine without power says nothing. Where its block cannot be spared the chunk goes elsewhere
-   * long before its request has timed out, and the next files do not go there at all.
+   * A machine that lost power does not respond at all. If its block is required, the chunk moves to
+   * other servers long before the request times out, and later files avoid that server.
    */
   @Test
   void putDoesNotWaitForARequiredUnresponsiveServer() throws Exception {
@@ -179,7 +179,7 @@ class WriteFaultsTest {
           e.getMessage().contains("it needs " + POLICY.minimumBlocks() + " blocks"),
           e.getMessage());
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
-      FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+      FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
     }
   }
@@ -206,14 +206,14 @@ class WriteFaultsTest {
   /** Sent data is not kept in memory, but a caller that still has it can retry on other disks. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void putContinuesWhenServersFillUpMidChunk(boolean others) throws Exception {
+  void putContinuesWhenServersFillUpMidChunk(boolean otherDisksFree) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = AshlarFileSystem.connect(cluster.config().withMemoryBytes(16 << 20));
         FileWriter writer =
             fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT.withExpectedSize(POLICY.chunkBytes()))) {
       writer.write(ByteBuffer.wrap(FakeCluster.bytes(1, 20 << 20)));
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.FULL));
-      if (others) {
+      if (otherDisksFree) {
         freeDisksAtNextAllocation(cluster);
       } else {
         takeAllDisks(cluster);
@@ -222,7 +222,7 @@ class WriteFaultsTest {
       try {
         writer.write(ByteBuffer.wrap(FakeCluster.bytes(1, 2 << 20)));
         byte[] stored = FakeCluster.get(fs, writer.commit().inode());
-        assertTrue(others);
+        assertTrue(otherDisksFree);
         assertArrayEquals(
             ByteBuffer.allocate(22 << 20)
                 .put(FakeCluster.bytes(1, 20 << 20))
@@ -230,19 +230,21 @@ class WriteFaultsTest {
                 .array(),
             stored);
       } catch (AshlarException e) {
-        assertEquals(others ? ErrorCode.CONFLICT : ErrorCode.NO_SPACE, e.code(), e.getMessage());
+        assertEquals(
+            otherDisksFree ? ErrorCode.CONFLICT : ErrorCode.NO_SPACE, e.code(), e.getMessage());
       }
     }
   }
 
-  /** Between two heartbeats a master may choose disks that it then knows to be full or gone. */
+  /** Between two heartbeats, a master may choose disks that turn out to be full or lost. */
   @ParameterizedTest
   @CsvSource({"0,1", "3,1", "0,3", "3,4"})
   void chunkWithoutDisksIsReallocated(long placed, int times) throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
         AshlarFileSystem fs = cluster.connect()) {
-      AtomicInteger asked = new AtomicInteger();
-      cluster.state.placed(index -> index >= 1 && asked.incrementAndGet() <= times ? placed : -1L);
+      AtomicInteger allocations = new AtomicInteger();
+      cluster.state.placed(
+          index -> index >= 1 && allocations.incrementAndGet() <= times ? placed : -1L);
       byte[] content = FakeCluster.bytes(1, (int) POLICY.chunkBytes() + 200 * STRIPE);
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
@@ -251,7 +253,7 @@ class WriteFaultsTest {
     }
   }
 
-  /** Servers run full while a chunk is written, and the master has not heard of it yet. */
+  /** Servers fill up while a chunk is written, before the master learns of it. */
   @ParameterizedTest
   @ValueSource(ints = {2, 100})
   void chunkOnFullServersWaitsForOtherServers(int times) throws Exception {
@@ -259,9 +261,9 @@ class WriteFaultsTest {
         AshlarFileSystem fs = cluster.connect()) {
       cluster.servers.get(0).fault(FakeChunkServer.Fault.FULL);
       cluster.servers.get(1).fault(FakeChunkServer.Fault.FULL);
-      AtomicInteger asked = new AtomicInteger();
+      AtomicInteger allocations = new AtomicInteger();
       cluster.state.placed(
-          index -> asked.incrementAndGet() > 1 && asked.get() <= times + 1 ? 0L : -1L);
+          index -> allocations.incrementAndGet() > 1 && allocations.get() <= times + 1 ? 0L : -1L);
       byte[] content = FakeCluster.bytes(1, 200 * STRIPE);
       StageOptions options = StageOptions.DEFAULT.withExpectedSize(content.length);
       if (times == 2) {
@@ -272,13 +274,11 @@ class WriteFaultsTest {
             assertThrows(AshlarException.class, () -> FakeCluster.put(fs, "f", content, options));
         assertEquals(ErrorCode.NO_SPACE, e.code(), e.getMessage());
       }
-      FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+      FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
     }
   }
 
-  /**
-   * A chunk is moved, but what it shared with the version before cannot be read: nothing is held.
-   */
+  /** Moving the chunk fails because its previous version cannot be read. No buffer may leak. */
   @Test
   void failedChunkMoveReleasesItsMemory() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(2 * POLICY.width(), POLICY);
@@ -299,11 +299,11 @@ class WriteFaultsTest {
             fs.fsync(handle);
           });
       assertThrows(AshlarException.class, () -> fs.release(handle));
-      FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+      FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
     }
   }
 
-  /** Nor does one for which memory runs out half-way. */
+  /** No buffer may leak if memory runs out in the middle of a chunk move. */
   @Test
   void chunkMoveReleasesItsBuffersWhenOutOfMemory() throws Exception {
     try (FakeCluster cluster = new FakeCluster(POLICY.width() + 2, POLICY);
@@ -326,7 +326,7 @@ class WriteFaultsTest {
       assertThrows(
           OutOfMemoryError.class,
           () -> FakeCluster.put(fs, "f", FakeCluster.bytes(1, 100 * STRIPE)));
-      FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+      FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
     }
   }
 
@@ -394,7 +394,7 @@ class WriteFaultsTest {
     Policy policy = Policy.parse("mirror-2-16k");
     AtomicLong newest = new AtomicLong();
     AtomicLong expired = new AtomicLong();
-    AtomicInteger underWay = new AtomicInteger();
+    AtomicInteger inFlight = new AtomicInteger();
     try (FakeCluster cluster = new FakeCluster(policy.width(), policy);
         RpcClient toMasters = new RpcClient("to-masters", Role.MASTER);
         RpcClient toServers = new RpcClient("to-servers", Role.CHUNK_SERVER);
@@ -412,10 +412,10 @@ class WriteFaultsTest {
                     }
                     newest.set(w.token().chunk());
                   }
-                  underWay.incrementAndGet();
+                  inFlight.incrementAndGet();
                   CompletableFuture<RpcReply> answer =
                       toServers.send(address, message, payload, timeout);
-                  var _ = answer.whenComplete((reply, error) -> underWay.decrementAndGet());
+                  var _ = answer.whenComplete((reply, error) -> inFlight.decrementAndGet());
                   return answer;
                 })) {
       byte[] content = FakeCluster.bytes(1, (int) policy.chunkBytes());
@@ -426,7 +426,7 @@ class WriteFaultsTest {
         for (int at = 0; at < content.length; at += batch) {
           batch = Math.min(content.length - at, Math.min(1 << 20, at + policy.stripeBytes()));
           writer.write(ByteBuffer.wrap(content, at, batch));
-          FakeCluster.await("answers", () -> underWay.get() == 0);
+          FakeCluster.await("all replies", () -> inFlight.get() == 0);
           expired.set(newest.get());
         }
         attr = writer.commit();
@@ -467,7 +467,7 @@ class WriteFaultsTest {
           ErrorCode.NOT_FOUND,
           assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f")).code());
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
-      FakeCluster.await("nothing held", () -> fs.heldBytes() == 0);
+      FakeCluster.await("all buffers to be released", () -> fs.heldBytes() == 0);
     }
   }
 
@@ -478,16 +478,16 @@ class WriteFaultsTest {
         AshlarFileSystem fs =
             AshlarFileSystem.connect(cluster.config().withMemoryBytes(16 << 20))) {
       byte[] content = FakeCluster.bytes(9, 30 << 20);
-      long most = 0;
+      long peak = 0;
       Attr attr;
       try (FileWriter writer = fs.stage(Attr.ROOT, "f", StageOptions.DEFAULT)) {
         for (int at = 0; at < content.length; at += 1 << 18) {
           writer.write(ByteBuffer.wrap(content, at, Math.min(1 << 18, content.length - at)));
-          most = Math.max(most, fs.heldBytes());
+          peak = Math.max(peak, fs.heldBytes());
         }
         attr = writer.commit();
       }
-      assertTrue(most <= 16 << 20, "held " + most);
+      assertTrue(peak <= 16 << 20, "held " + peak);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
       assertEquals(0, fs.heldBytes());
     }
@@ -524,11 +524,11 @@ class WriteFaultsTest {
     }
   }
 
-  /** Writers that all have a part of what they need would wait for each other. */
+  /** Writers that each hold part of the memory that they need would deadlock. */
   @Test
   void noWriterWaitsForMemoryWithHalfABatch() throws Exception {
     Policy policy = Policy.parse("rs-4-2-1024k");
-    int writers = 4; // whose data alone fills the memory
+    int writers = 4; // their data alone fills the memory
     byte[] content = FakeCluster.bytes(1, policy.stripeBytes() - 1);
     try (FakeCluster cluster = new FakeCluster(policy.width(), policy);
         AshlarFileSystem fs =
@@ -567,7 +567,10 @@ class WriteFaultsTest {
     }
   }
 
-  /** The widest stripes that a client with the least memory may write, in even and odd pieces. */
+  /**
+   * Uses the widest stripes that fit into the minimum memory, with a power-of-two cell size and
+   * another.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"rs-28-4-256k", "rs-12-2-528k"})
   void minimumMemorySufficesForOneWriter(String text) throws Exception {

@@ -39,7 +39,7 @@ class StreamReaderTest {
           new Change.Close(),
           new Change.End(FILE));
 
-  /** Frames any bytes with the right checksums. */
+  /** Frames arbitrary records with valid checksums. */
   private static byte[] frame(List<byte[]> records) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);

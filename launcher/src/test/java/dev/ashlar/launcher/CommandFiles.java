@@ -123,7 +123,7 @@ final class CommandFiles {
   }
 
   static String completion() {
-    // In reverse order, each command line comes before those that it starts with.
+    // Reverse order puts each command line before its prefixes, so that the longest match wins.
     Map<String, String> options = new TreeMap<>(Comparator.reverseOrder());
     Map<String, TreeSet<String>> next = new LinkedHashMap<>();
     next.put("", new TreeSet<>(List.of("help")));

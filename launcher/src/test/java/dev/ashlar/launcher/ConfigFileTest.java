@@ -28,7 +28,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Configuration files as people write them, seen through --check-config. A | is a line break. */
+/**
+ * Tests the parsing of hand-written configuration files with --check-config. In the test data, | is
+ * a line break.
+ */
 class ConfigFileTest {
   private static final String SERVER = "name=s|listen=127.0.0.1|masters=m1:7420|disk=/d/0|";
   private static final String MASTER = "name=m|client=127.0.0.1|raft=127.0.0.1|";
@@ -113,7 +116,7 @@ class ConfigFileTest {
   }
 
   @Test
-  void masterSettingsAddUpAndNothingIsCreated() throws IOException {
+  void repeatedMasterKeysAccumulateAndNothingIsCreated() throws IOException {
     String effective =
         check(
             0,
@@ -134,7 +137,7 @@ class ConfigFileTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a # ssd", "a ", "a{1...2}", "a;b"})
-  void diskUnderALiteralNameIsNotAbandoned(String name) throws IOException {
+  void existingDiskAtTheUnparsedPathIsReported(String name) throws IOException {
     Path literal = dir.resolve(name);
     DiskHome.of(literal).close();
     assertTrue(
@@ -145,7 +148,7 @@ class ConfigFileTest {
   }
 
   @Test
-  void masterDirectoryUnderALiteralNameIsNotAbandoned() throws IOException {
+  void existingMasterDirectoryAtTheUnparsedPathIsReported() throws IOException {
     Path literal = Files.createDirectory(dir.resolve("m # nvme"));
     assertTrue(check(2, "master", MASTER + "dir=" + literal).contains("literal name"));
   }

@@ -163,7 +163,7 @@ final class SecureClusterTest {
   }
 
   @Test
-  void oldDataIsReadMovedCheckedAndBackedUp() throws IOException {
+  void dataFromBeforeTlsIsReadMovedCheckedAndBackedUp() throws IOException {
     ashlar("server drain server-1 --wait").expect(0);
     ashlar("get /f $D/back").expect(0);
     assertArrayEquals(content, Files.readAllBytes(dir.resolve("back")));

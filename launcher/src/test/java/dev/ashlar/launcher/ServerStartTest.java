@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Exit codes and messages of a server process that does not get as far as serving. */
+/** Tests the exit codes and messages of a server process that stops or fails during startup. */
 @Timeout(120)
 class ServerStartTest {
   @TempDir Path dir;

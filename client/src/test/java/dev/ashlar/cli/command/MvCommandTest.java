@@ -31,7 +31,7 @@ class MvCommandTest {
     MvCommand.move(remote, source, to, new Targets(List.of(source)), false);
   }
 
-  /** The usual switch from one version to the next. */
+  /** Moving a link over another is the usual way to switch versions. */
   @Test
   void replacesALinkButNotItsTarget() throws IOException {
     file(Attr.ROOT, "v1", "first");
@@ -63,9 +63,9 @@ class MvCommandTest {
     assertEquals("nowhere", remote.readlink(remote.resolve("/v1", false).attr().inode()));
   }
 
-  /** A rename of one onto the other would leave both. */
+  /** Renaming a hard link onto another link to the same file would silently keep both names. */
   @Test
-  void twoNamesOfOneFileAreTheSame() throws IOException {
+  void moveOntoTheSameFileIsRefused() throws IOException {
     file(Attr.ROOT, "a", "text");
     remote.link("/a", Attr.ROOT, "b");
     assertThrows(FailedException.class, () -> move("/a", "/b"));
@@ -81,7 +81,7 @@ class MvCommandTest {
     assertEquals("text", remote.text("/d/f"));
   }
 
-  /** The first has no other copy any more. */
+  /** Overwriting the first source after its move would destroy its only copy. */
   @Test
   void sourcesWithTheSameNameDoNotOverwriteEachOther() throws IOException {
     for (String name : List.of("a", "b")) {

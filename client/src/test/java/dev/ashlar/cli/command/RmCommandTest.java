@@ -17,19 +17,19 @@ import org.junit.jupiter.api.Test;
 
 class RmCommandTest {
   private final FakeRemote remote = new FakeRemote();
-  private final List<String> complaints = new ArrayList<>();
+  private final List<String> errors = new ArrayList<>();
 
   private long directory(long parent, String name) throws IOException {
-    long made = remote.mkdir(parent, name, 0755).inode();
-    try (FileWriter w = remote.stage(made, "f", StageOptions.DEFAULT)) {
+    long created = remote.mkdir(parent, name, 0755).inode();
+    try (FileWriter w = remote.stage(created, "f", StageOptions.DEFAULT)) {
       w.commit();
     }
-    return made;
+    return created;
   }
 
   private void remove(String path) throws IOException {
     try (Progress progress = Progress.start("rm", TestTerminal.create().terminal())) {
-      Tasks tasks = new Tasks(1, complaints::add);
+      Tasks tasks = new Tasks(1, errors::add);
       new RmCommand.Removal(remote, tasks, progress).operand(path, true, false);
       tasks.join();
     }
@@ -39,7 +39,7 @@ class RmCommandTest {
   void removesAWholeTree() throws IOException {
     directory(directory(directory(Attr.ROOT, "t"), "a"), "b");
     remove("/t");
-    assertEquals(List.of(), complaints);
+    assertEquals(List.of(), errors);
     assertNull(remote.text("/t/f"));
     assertEquals(false, remote.list(Attr.ROOT).hasNext());
   }
@@ -52,7 +52,7 @@ class RmCommandTest {
     directory(directory(t, "b"), "c");
     remote.beforeRmdir(() -> remote.rename(t, "b", Attr.ROOT, "kept", false));
     remove("/t");
-    assertEquals(List.of(), complaints);
+    assertEquals(List.of(), errors);
     assertEquals("", remote.text("/kept/f"));
     assertEquals("", remote.text("/kept/c/f"));
     assertNull(remote.text("/t/f"));

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** ls, du, cp and rm on trees in memory. */
+/** Tests ls, du, cp and rm on an in-memory tree. */
 class TreeCommandsTest {
   private final FakeRemote remote = new FakeRemote();
   private final List<String> errors = new CopyOnWriteArrayList<>();

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** When a cluster may be called healthy. */
+/** Tests the conditions under which {@code wait-healthy} reports a cluster as healthy. */
 class WaitHealthyCommandTest {
   private static final long ELAPSED_MS = 700;
 

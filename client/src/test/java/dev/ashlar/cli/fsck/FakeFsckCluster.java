@@ -34,8 +34,8 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * Files of one chunk each under rs-2-1, block i on disk 10 + i. Thread-safe as far as fsck needs
- * it.
+ * An in-memory cluster for fsck. Files use rs-2-1, with block i on disk 10 + i. Only the methods
+ * that fsck calls concurrently are synchronized.
  */
 final class FakeFsckCluster implements FsckCluster {
   static final Policy POLICY = Policy.parse("rs-2-1");
@@ -46,14 +46,14 @@ final class FakeFsckCluster implements FsckCluster {
   final TreeMap<Long, MasterReply.FileChunks> files = new TreeMap<>();
   final Map<Long, NavigableMap<BlockKey, BlockEntry>> disks = new HashMap<>();
   final Map<BlockKey, BlockFate> fates = new HashMap<>();
-  final List<String> wrong = new ArrayList<>();
+  final List<String> verifyErrors = new ArrayList<>();
 
-  /** Disks that count as up and do not answer. */
-  final Set<Long> silent = new HashSet<>();
+  /** Disks that are reported as up, but do not respond. */
+  final Set<Long> unresponsive = new HashSet<>();
 
   private boolean listed;
   private Runnable afterListing = () -> {};
-  private Runnable beforeSecondLook = () -> {};
+  private Runnable beforeRecheck = () -> {};
   private Runnable beforeVerifying = () -> {};
 
   FakeFsckCluster() {
@@ -65,27 +65,27 @@ final class FakeFsckCluster implements FsckCluster {
   /** The masters' actions while fsck waits. */
   Runnable whilePaused = () -> {};
 
-  /** Happens once, when the first disk has been listed. */
+  /** Runs the change once, after the first disk has been listed. */
   void afterListing(Runnable change) {
     afterListing = change;
   }
 
-  /** Happens once, when one file is asked for that seems wrong. */
-  void beforeSecondLook(Runnable change) {
-    beforeSecondLook = change;
+  /** Runs the change once, before fsck rechecks a suspect chunk. */
+  void beforeRecheck(Runnable change) {
+    beforeRecheck = change;
   }
 
-  /** Happens once, when the first chunk is to be verified. */
+  /** Runs the change once, before the first chunk is verified. */
   void beforeVerifying(Runnable change) {
     beforeVerifying = change;
   }
 
-  /** A whole file. */
+  /** Adds an intact file with one chunk. */
   void file(long inode) {
     file(inode, 1);
   }
 
-  /** A whole file; the id of its chunk {@code i} is {@code inode + 100 * i}. */
+  /** Adds an intact file. The id of its chunk {@code i} is {@code inode + 100 * i}. */
   void file(long inode, int chunks) {
     long size = (long) chunks * LENGTH;
     Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, size, 1, 0, 0, 0, POLICY.toString());
@@ -154,7 +154,7 @@ final class FakeFsckCluster implements FsckCluster {
         0);
   }
 
-  /** Pages of one file, with at most two chunks. */
+  /** Returns pages of one file and at most two chunks. */
   @Override
   public synchronized MasterReply.Files scanFiles(ScanFiles request) {
     Long inode = files.higherKey(request.after());
@@ -185,13 +185,13 @@ final class FakeFsckCluster implements FsckCluster {
 
   @Override
   public synchronized ChunkPlace inspect(long group, long chunk) throws AshlarException {
-    Runnable change = beforeSecondLook;
-    beforeSecondLook = () -> {};
+    Runnable change = beforeRecheck;
+    beforeRecheck = () -> {};
     change.run();
     return FsckCluster.super.inspect(group, chunk);
   }
 
-  /** Adds a file that refers to the chunk of {@code source} so many times. */
+  /** Adds a file that refers {@code times} times to the first chunk of {@code source}. */
   void share(long inode, long source, int times) {
     Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, LENGTH, 1, 0, 0, 0, "mirror-3");
     files.put(
@@ -206,7 +206,7 @@ final class FakeFsckCluster implements FsckCluster {
   @Override
   public synchronized ChunkReply.Blocks listBlocks(
       String server, long disk, BlockKey after, int limit) throws AshlarException {
-    mustAnswer(disk);
+    requireReachable(disk);
     List<BlockEntry> page =
         listing(disk).tailMap(after, false).values().stream().limit(Math.min(limit, 2)).toList();
     boolean more = !page.isEmpty() && listing(disk).lastKey().compareTo(page.getLast().block()) > 0;
@@ -220,7 +220,7 @@ final class FakeFsckCluster implements FsckCluster {
   @Override
   public synchronized ChunkReply.BlockInfo statBlock(String server, long disk, BlockKey block)
       throws AshlarException {
-    mustAnswer(disk);
+    requireReachable(disk);
     BlockEntry e = listing(disk).get(block);
     if (e == null) {
       throw new AshlarException(ErrorCode.VERSION_GONE, "Not here");
@@ -228,8 +228,8 @@ final class FakeFsckCluster implements FsckCluster {
     return new ChunkReply.BlockInfo(e.length(), e.root(), new int[0], e.sealed(), e.epoch());
   }
 
-  private void mustAnswer(long disk) throws AshlarException {
-    if (silent.contains(disk) || !disks.containsKey(disk)) {
+  private void requireReachable(long disk) throws AshlarException {
+    if (unresponsive.contains(disk) || !disks.containsKey(disk)) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "Out of reach");
     }
   }
@@ -253,6 +253,6 @@ final class FakeFsckCluster implements FsckCluster {
       BlockPlace place = chunk.blocks().get(i);
       statBlock(place.server(), place.disk(), new BlockKey(chunk.chunk(), chunk.version(), i));
     }
-    return wrong;
+    return verifyErrors;
   }
 }

@@ -33,7 +33,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks a generated cluster in a process whose heap holds neither its blocks nor its losses. */
+/**
+ * Runs fsck on a generated cluster, with a heap too small for the list of its blocks or of its
+ * problems.
+ */
 final class FsckMemoryTest {
   private static final int FILES = Integer.getInteger("ashlar.fsck.files", 400_000);
   private static final int LOST_EVERY = 4;

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class FsckTest {
   private final FakeFsckCluster cluster = new FakeFsckCluster();
-  private final List<Problem> told = new ArrayList<>();
+  private final List<Problem> reported = new ArrayList<>();
 
   @BeforeEach
   void files() {
@@ -49,11 +49,11 @@ class FsckTest {
   private FsckReport run(String path, @Nullable LongPredicate selected, boolean verify)
       throws IOException {
     try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal());
-        // With one page in memory, every case goes through the file.
-        Fsck fsck = new Fsck(cluster, progress, told::add, new ScratchSpace(temporary, 1))) {
-      int before = told.size();
+        // With only one page in memory, every test spills to the scratch file.
+        Fsck fsck = new Fsck(cluster, progress, reported::add, new ScratchSpace(temporary, 1))) {
+      int before = reported.size();
       FsckReport report = fsck.run(path, selected, verify);
-      assertEquals(told.subList(before, told.size()), report.problems());
+      assertEquals(reported.subList(before, reported.size()), report.problems());
       return report;
     }
   }
@@ -61,7 +61,7 @@ class FsckTest {
   @Test
   void intactClusterIsClean() throws IOException {
     FsckReport r = run(false);
-    assertTrue(r.clean(), told::toString);
+    assertTrue(r.clean(), reported::toString);
     assertEquals(5, r.files());
     assertEquals(5, r.chunks());
     assertEquals(15, r.blocks());
@@ -73,17 +73,17 @@ class FsckTest {
   void aLargeFileIsCheckedToItsEnd() throws IOException {
     cluster.file(6, 5);
     cluster.file(7);
-    FsckReport whole = run(false);
-    assertTrue(whole.clean(), told::toString);
-    assertEquals(7, whole.files());
-    assertEquals(11, whole.chunks());
-    assertEquals(11L * FakeFsckCluster.LENGTH, whole.bytes());
+    FsckReport intact = run(false);
+    assertTrue(intact.clean(), reported::toString);
+    assertEquals(7, intact.files());
+    assertEquals(11, intact.chunks());
+    assertEquals(11L * FakeFsckCluster.LENGTH, intact.bytes());
     cluster.disk(1).remove(new BlockKey(406, 1, 1));
     cluster.disk(2).remove(new BlockKey(306, 1, 2));
-    cluster.beforeSecondLook(() -> cluster.block(306, 2, 30602, true));
+    cluster.beforeRecheck(() -> cluster.block(306, 2, 30602, true));
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L), r.counts());
-    assertEquals(4, told.getFirst().index());
+    assertEquals(4, reported.getFirst().index());
     assertTrue(run("/f7", i -> i == 7, false).clean());
   }
 
@@ -92,7 +92,7 @@ class FsckTest {
     temporary = temporary.resolve("absent");
     UncheckedIOException e = assertThrows(UncheckedIOException.class, () -> run(false));
     assertTrue(Program.explain(e).contains("Set TMPDIR"), Program.explain(e));
-    assertEquals(List.of(), told);
+    assertEquals(List.of(), reported);
   }
 
   @Test
@@ -100,9 +100,9 @@ class FsckTest {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L), r.counts());
-    assertEquals("/f3", told.getFirst().path());
-    assertEquals(1, told.getFirst().block());
-    assertEquals("server-1", told.getFirst().server());
+    assertEquals("/f3", reported.getFirst().path());
+    assertEquals(1, reported.getFirst().block());
+    assertEquals("server-1", reported.getFirst().server());
   }
 
   @Test
@@ -111,7 +111,7 @@ class FsckTest {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.LOST, 1L, Problem.Kind.MISSING, 2L), r.counts());
-    assertEquals(Problem.Kind.LOST, told.getFirst().kind());
+    assertEquals(Problem.Kind.LOST, reported.getFirst().kind());
   }
 
   @Test
@@ -121,7 +121,7 @@ class FsckTest {
   }
 
   @Test
-  void anUnsealedBlockDoesNotCount() throws IOException {
+  void unsealedBlockIsReportedAsWrong() throws IOException {
     cluster.block(2, 2, 202, false);
     assertEquals(Map.of(Problem.Kind.WRONG, 1L), run(false).counts());
   }
@@ -139,24 +139,27 @@ class FsckTest {
     assertEquals(Map.of(Problem.Kind.DEGRADED, 5L), run(false).counts());
   }
 
-  /** More disks than are listed at a time: each is asked, whoever is silent before it. */
+  /**
+   * There are more unresponsive disks than parallel listings, and the other disks must still be
+   * listed.
+   */
   @Test
   void unresponsiveServersDoNotBlockOtherListings() throws IOException {
     for (int i = 0; i < 30; i++) {
-      cluster.silent.add(100L + i);
+      cluster.unresponsive.add(100L + i);
       cluster.disks.put(100L + i, new TreeMap<>());
     }
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.UNREACHABLE, 30L), r.counts());
     assertEquals(15, r.blocks());
     assertEquals(
-        Set.copyOf(cluster.silent),
-        told.stream().map(p -> Long.parseLong(p.disk(), 16)).collect(Collectors.toSet()));
+        Set.copyOf(cluster.unresponsive),
+        reported.stream().map(p -> Long.parseLong(p.disk(), 16)).collect(Collectors.toSet()));
   }
 
   @Test
   void blocksOnUnresponsiveServersAreNotLost() throws IOException {
-    cluster.silent.addAll(List.of(10L, 11L));
+    cluster.unresponsive.addAll(List.of(10L, 11L));
     FsckReport r = run(false);
     assertEquals(
         Map.of(Problem.Kind.UNREACHABLE, 2L, Problem.Kind.AWAY, 5L, Problem.Kind.DEGRADED, 10L),
@@ -167,38 +170,38 @@ class FsckTest {
   /** Only confirmed losses count: one is tolerated, and the other block may return. */
   @Test
   void chunkWithOneMissingAndOneUnreachableBlockIsNotLost() throws IOException {
-    cluster.silent.add(10L);
+    cluster.unresponsive.add(10L);
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     Map<Problem.Kind, Long> counts = run(false).counts();
     assertEquals(1, counts.get(Problem.Kind.AWAY));
     assertFalse(counts.containsKey(Problem.Kind.LOST));
   }
 
-  /** Two blocks seem to be missing, but one of them has come since the disks were listed. */
+  /** Two blocks are missing from the listings, but one of them appears before the recheck. */
   @Test
   void onlyPersistentProblemsAreReported() throws IOException {
     cluster.disk(0).remove(new BlockKey(3, 1, 0));
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
-    cluster.beforeSecondLook(() -> cluster.block(3, 0, 300, true));
+    cluster.beforeRecheck(() -> cluster.block(3, 0, 300, true));
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L), r.counts());
-    assertEquals(1, told.getFirst().block());
+    assertEquals(1, reported.getFirst().block());
   }
 
   @Test
   void newChunkVersionIsRechecked() throws IOException {
     cluster.disk(0).remove(new BlockKey(3, 1, 0));
-    cluster.beforeSecondLook(() -> rewrite(3));
-    assertTrue(run(false).clean(), told::toString);
+    cluster.beforeRecheck(() -> rewrite(3));
+    assertTrue(run(false).clean(), reported::toString);
     cluster.disk(0).remove(new BlockKey(4, 1, 0));
-    cluster.beforeSecondLook(() -> {
+    cluster.beforeRecheck(() -> {
       rewrite(4);
       cluster.disk(2).remove(new BlockKey(4, 2, 2));
     });
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.MISSING, 1L), r.counts());
-    assertEquals("/f4", told.getFirst().path());
-    assertEquals(2, told.getFirst().block());
+    assertEquals("/f4", reported.getFirst().path());
+    assertEquals(2, reported.getFirst().block());
   }
 
   /** Moves a file to version 2. */
@@ -241,7 +244,7 @@ class FsckTest {
   void aSharedChunkIsCheckedOnceAndUnderItsOwnPolicy() throws IOException {
     cluster.share(6, 2, 3);
     FsckReport all = run(true);
-    assertTrue(all.clean(), told::toString);
+    assertTrue(all.clean(), reported::toString);
     assertEquals(6, all.files());
     assertEquals(5, all.verifiedChunks());
     cluster.disk(1).remove(new BlockKey(2, 1, 1));
@@ -257,28 +260,31 @@ class FsckTest {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     assertEquals(Map.of(Problem.Kind.LOST, 3L, Problem.Kind.MISSING, 2L), run(false).counts());
     assertEquals(Set.of("/f3", "/f6", "/f7"), lost());
-    told.clear();
+    reported.clear();
     assertEquals(1, run("/f7", i -> i == 7, false).counts().get(Problem.Kind.LOST));
     assertEquals(Set.of("/f7"), lost());
   }
 
   private Set<String> lost() {
-    return told.stream()
+    return reported.stream()
         .filter(p -> p.kind() == Problem.Kind.LOST)
         .map(Problem::path)
         .collect(Collectors.toSet());
   }
 
-  /** After a large loss there are many lesser problems, and they may come first. */
+  /**
+   * A large failure causes many minor problems, which may fill the list before the first loss is
+   * found.
+   */
   @Test
   void lossIsReportedBeyondTheProblemLimit() {
-    Findings findings = new Findings(new ScratchSpace(), told::add);
+    Findings findings = new Findings(new ScratchSpace(), reported::add);
     for (int i = 0; i < 2 * Findings.KEPT; i++) {
       findings.add(new Problem(Problem.Kind.DEGRADED, "/f" + i, 0, "", 0, "", "", ""));
     }
-    assertEquals(Findings.KEPT, told.size());
+    assertEquals(Findings.KEPT, reported.size());
     findings.add(new Problem(Problem.Kind.LOST, "/lost", 0, "", -1, "", "", ""));
-    assertEquals("/lost", told.getLast().path());
+    assertEquals("/lost", reported.getLast().path());
     assertEquals("/lost", findings.kept().getLast().path());
   }
 
@@ -287,7 +293,7 @@ class FsckTest {
     BlockKey late = cluster.block(99, 0, 1, true);
     cluster.whilePaused = () -> cluster.disk(0).remove(late);
     FsckReport r = run(false);
-    assertTrue(r.clean(), told::toString);
+    assertTrue(r.clean(), reported::toString);
     assertEquals(1, r.pendingDeletion());
   }
 
@@ -295,7 +301,7 @@ class FsckTest {
   void surplusBlockThatIsNeededAgainIsNotReported() throws IOException {
     BlockKey returned = cluster.block(99, 0, 1, true);
     cluster.whilePaused = () -> cluster.fates.put(returned, BlockFate.NEEDED);
-    assertTrue(run(false).clean(), told::toString);
+    assertTrue(run(false).clean(), reported::toString);
   }
 
   @Test
@@ -305,7 +311,7 @@ class FsckTest {
     cluster.whilePaused =
         () -> {
           pauses.add("pause");
-          cluster.silent.add(10L);
+          cluster.unresponsive.add(10L);
         };
     assertEquals(Map.of(Problem.Kind.UNEXPECTED, 1L), run(false).counts());
     assertEquals(1, pauses.size());
@@ -317,7 +323,7 @@ class FsckTest {
     cluster.fates.put(cluster.block(98, 1, 1, true), BlockFate.DELETING);
     cluster.fates.put(cluster.block(99, 2, 1, true), BlockFate.NEEDED);
     FsckReport r = run(false);
-    assertTrue(r.clean(), told::toString);
+    assertTrue(r.clean(), reported::toString);
     assertEquals(1, r.staged());
     assertEquals(1, r.pendingDeletion());
     cluster.block(100, 0, 1, true);
@@ -328,7 +334,7 @@ class FsckTest {
   void blocksCommittedAfterTheListingAreNotMissing() throws IOException {
     cluster.afterListing(() -> cluster.file(6));
     FsckReport r = run(false);
-    assertTrue(r.clean(), told::toString);
+    assertTrue(r.clean(), reported::toString);
     assertEquals(6, r.files());
   }
 
@@ -340,7 +346,7 @@ class FsckTest {
         cluster.disk(i).remove(new BlockKey(5, 1, i));
       }
     });
-    assertTrue(run(false).clean(), told::toString);
+    assertTrue(run(false).clean(), reported::toString);
   }
 
   @Test
@@ -348,21 +354,25 @@ class FsckTest {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal())) {
       assertTrue(
-          new Fsck(cluster, progress, told::add).run("/f2", inode -> inode == 2, false).clean());
+          new Fsck(cluster, progress, reported::add)
+              .run("/f2", inode -> inode == 2, false)
+              .clean());
       assertFalse(
-          new Fsck(cluster, progress, told::add).run("/f3", inode -> inode == 3, false).clean());
+          new Fsck(cluster, progress, reported::add)
+              .run("/f3", inode -> inode == 3, false)
+              .clean());
     }
   }
 
   @Test
   void verifyDescribesDamagedContent() throws IOException {
     assertEquals(5, run(true).verifiedChunks());
-    cluster.wrong.add("parity block 2 does not follow");
+    cluster.verifyErrors.add("parity block 2 does not follow");
     FsckReport r = run(true);
     assertEquals(Map.of(Problem.Kind.UNVERIFIED, 5L), r.counts());
   }
 
-  /** A rebuild or a drain ended since the chunk was listed, and its old block was deleted. */
+  /** A rebuild or drain finished after the chunk was listed, and deleted its old block. */
   @Test
   void movedChunkIsVerifiedAtItsNewLocation() throws IOException {
     cluster.beforeVerifying(() -> {
@@ -370,10 +380,10 @@ class FsckTest {
       BlockKey moved = new BlockKey(3, 1, 0);
       cluster.disk(3).put(moved, Objects.requireNonNull(cluster.disk(0).remove(moved)));
     });
-    cluster.wrong.add("parity block 2 does not follow");
+    cluster.verifyErrors.add("parity block 2 does not follow");
     FsckReport r = run("/f3", i -> i == 3, true);
     assertEquals(Map.of(Problem.Kind.UNVERIFIED, 1L), r.counts());
-    assertEquals("parity block 2 does not follow", told.getFirst().detail());
+    assertEquals("parity block 2 does not follow", reported.getFirst().detail());
   }
 
   @Test
@@ -382,7 +392,7 @@ class FsckTest {
       cluster.files.remove(3L);
       cluster.disk(0).remove(new BlockKey(3, 1, 0));
     });
-    assertTrue(run("/f3", i -> i == 3, true).clean(), told::toString);
+    assertTrue(run("/f3", i -> i == 3, true).clean(), reported::toString);
   }
 
   @Test
@@ -392,13 +402,13 @@ class FsckTest {
       cluster.disk(0).remove(new BlockKey(3, 1, 0));
     });
     try (Progress progress = Progress.start("fsck", TestTerminal.create().terminal());
-        Fsck fsck = new Fsck(cluster, progress, told::add)) {
+        Fsck fsck = new Fsck(cluster, progress, reported::add)) {
       assertEquals(0, fsck.run("/f3", i -> i == 3, true).verifiedChunks());
       assertEquals(FakeFsckCluster.LENGTH, progress.doneBytes());
     }
   }
 
-  /** Its other blocks may be damaged: nobody has read them. */
+  /** Its other blocks were not read, so they may be damaged. */
   @Test
   void chunkWithAnUnreachableBlockIsNotVerified() throws IOException {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
@@ -410,8 +420,8 @@ class FsckTest {
   void aBlockThatMovesWhileItIsRecheckedIsNotMissing() throws IOException {
     BlockKey moved = new BlockKey(3, 1, 0);
     cluster.disk(3).put(moved, cluster.disk(0).remove(moved));
-    cluster.beforeSecondLook(
-        () -> cluster.beforeSecondLook(() -> place(3, 0, new BlockPlace("server-3:1", 13, false))));
-    assertTrue(run("/f3", i -> i == 3, false).clean(), told::toString);
+    cluster.beforeRecheck(
+        () -> cluster.beforeRecheck(() -> place(3, 0, new BlockPlace("server-3:1", 13, false))));
+    assertTrue(run("/f3", i -> i == 3, false).clean(), reported::toString);
   }
 }

@@ -11,9 +11,10 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests fsck's collections that spill to a temporary file. */
 final class ScratchTest {
   @Test
-  void sparseArraysAndSetsMatchTheirModelsThroughTheFile(@TempDir Path dir) throws IOException {
+  void sparseArraysAndSetsMatchTheirModelsWhenSpilled(@TempDir Path dir) throws IOException {
     Random random = new Random(1);
     Map<Long, Long> model = new HashMap<>();
     try (ScratchSpace scratch = new ScratchSpace(dir, 3)) {
@@ -28,7 +29,8 @@ final class ScratchTest {
       }
       model.forEach((index, value) -> assertEquals(value, array.get(index)));
       model.keySet().forEach(index -> assertTrue(set.contains(index)));
-      assertEquals(0, dir.toFile().list().length, "a killed process would leave nothing behind");
+      assertEquals(
+          0, dir.toFile().list().length, "the scratch file must be unlinked while it is open");
     }
   }
 }

@@ -29,21 +29,21 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file system in memory with the cluster's rules. Thread-safe. A name can be made to fail when it
- * is committed.
+ * A thread-safe in-memory file system with the cluster's semantics. Tests can inject failed commits
+ * and concurrent changes.
  */
 public final class FakeRemote implements RemoteFiles {
   private static final int LINK_LIMIT = 40;
   private final Map<Long, Node> nodes = new HashMap<>();
   private final Map<String, AshlarException> failures = new HashMap<>();
   private long next = Attr.ROOT;
-  private @Nullable Meanwhile meanwhile;
-  private @Nullable Meanwhile beforeRmdir;
-  private final AtomicReference<Meanwhile> duringWrite = new AtomicReference<>();
+  private @Nullable ConcurrentChange beforeReading;
+  private @Nullable ConcurrentChange beforeRmdir;
+  private final AtomicReference<ConcurrentChange> duringWrite = new AtomicReference<>();
 
   /** A concurrent change by another client. */
   @FunctionalInterface
-  public interface Meanwhile {
+  public interface ConcurrentChange {
     void run() throws IOException;
   }
 
@@ -61,29 +61,29 @@ public final class FakeRemote implements RemoteFiles {
     make(FileType.DIRECTORY, 0755);
   }
 
-  /** The next commit of this name fails so. */
+  /** Makes the next commit of this name throw the exception. */
   public synchronized void failCommit(String name, AshlarException e) {
     failures.put(name, e);
   }
 
-  /** This happens before the next directory is removed. */
-  public synchronized void beforeRmdir(Meanwhile action) {
+  /** Runs the action once, before the next directory is removed. */
+  public synchronized void beforeRmdir(ConcurrentChange action) {
     beforeRmdir = action;
   }
 
   /** Runs once, after a writer has read its first 1000 bytes. */
-  public void duringWrite(Meanwhile action) {
+  public void duringWrite(ConcurrentChange action) {
     duringWrite.set(action);
   }
 
-  /** One more name for what is there. */
+  /** Creates a hard link. */
   public synchronized void link(String path, long parent, String name) throws AshlarException {
     node(parent).entries.put(name, resolve(path, false).attr().inode());
   }
 
-  /** This happens before the next content is opened, after its name was looked up. */
-  public synchronized void beforeReading(Meanwhile action) {
-    meanwhile = action;
+  /** Runs the action once, between the lookup of the next file and its opening. */
+  public synchronized void beforeReading(ConcurrentChange action) {
+    beforeReading = action;
   }
 
   private Node make(FileType type, int mode) {
@@ -104,7 +104,7 @@ public final class FakeRemote implements RemoteFiles {
     return n;
   }
 
-  private static void happens(@Nullable Meanwhile action) {
+  private static void runIfSet(@Nullable ConcurrentChange action) {
     if (action != null) {
       try {
         action.run();
@@ -213,9 +213,9 @@ public final class FakeRemote implements RemoteFiles {
 
   @Override
   public synchronized void rmdir(long parent, String name) throws AshlarException {
-    Meanwhile action = beforeRmdir;
+    ConcurrentChange action = beforeRmdir;
     beforeRmdir = null;
-    happens(action);
+    runIfSet(action);
     if (!child(parent, name).entries.isEmpty()) {
       throw error(ErrorCode.NOT_EMPTY, name);
     }
@@ -346,7 +346,7 @@ public final class FakeRemote implements RemoteFiles {
       while (taken < limit
           && source.read(buffer.clear().limit((int) Math.min(1000, limit - taken))) >= 0) {
         taken += write(buffer.flip());
-        happens(duringWrite.getAndSet(null));
+        runIfSet(duringWrite.getAndSet(null));
       }
       return taken;
     }
@@ -372,9 +372,9 @@ public final class FakeRemote implements RemoteFiles {
 
   @Override
   public synchronized FileReader reader(long inode) throws AshlarException {
-    Meanwhile action = meanwhile;
-    meanwhile = null;
-    happens(action);
+    ConcurrentChange action = beforeReading;
+    beforeReading = null;
+    runIfSet(action);
     Node n = node(inode);
     if (n.attr.type() != FileType.FILE) {
       throw error(ErrorCode.INVALID, "not a file: " + inode);
@@ -388,7 +388,9 @@ public final class FakeRemote implements RemoteFiles {
   }
 
   /**
-   * @param content may be shorter than the attributes say
+   * Reads a file.
+   *
+   * @param content may be shorter than the size in the attributes
    */
   private record Reader(Attr attr, byte[] content) implements FileReader {
     @Override
@@ -414,14 +416,14 @@ public final class FakeRemote implements RemoteFiles {
     public void close() {}
   }
 
-  /** Takes away a name and what has it. */
+  /** Unlinks a path and deletes its inode. */
   public synchronized void remove(String path) throws AshlarException {
     MasterReply.Resolved r = resolve(path, false);
     unlink(r.parent(), r.name());
     nodes.remove(r.attr().inode());
   }
 
-  /** Content of a file as text, null if there is none of that name. */
+  /** Returns a file's content as text, or null if it does not exist. */
   public synchronized @Nullable String text(String path) {
     try {
       return new String(node(resolve(path, true).attr().inode()).content, StandardCharsets.UTF_8);
@@ -430,7 +432,7 @@ public final class FakeRemote implements RemoteFiles {
     }
   }
 
-  /** Cuts what readers get without changing the attributes, as a broken store might. */
+  /** Truncates the content without changing the attributes, to simulate a faulty store. */
   public synchronized void truncateContent(String path, int length) throws AshlarException {
     Node n = node(resolve(path, true).attr().inode());
     n.content = Arrays.copyOf(n.content, length);

@@ -32,8 +32,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GetTest {
   @TempDir Path dir;
   private final FakeRemote remote = new FakeRemote();
-  private final List<String> complaints = new CopyOnWriteArrayList<>();
-  private final Tasks tasks = new Tasks(4, complaints::add);
+  private final List<String> errors = new CopyOnWriteArrayList<>();
+  private final Tasks tasks = new Tasks(4, errors::add);
 
   @BeforeEach
   void store() throws IOException {
@@ -104,30 +104,32 @@ class GetTest {
   @Test
   void deviceIsWrittenInPlace() throws IOException {
     get(false, Path.of("/dev/null"), "/f");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertFalse(Files.isRegularFile(Path.of("/dev/null")));
   }
 
-  /** /dev/shm holds ordinary files: what is below /dev is not for that a device. */
+  /**
+   * Files in /dev/shm are regular files, so a path below /dev must not be assumed to be a device.
+   */
   @Test
   void regularFileBelowDevIsReplacedAtomically() throws IOException {
     Path shm = Path.of("/dev/shm");
     assumeTrue(Files.isWritable(shm));
-    Path there = Files.createTempDirectory(shm, "ashlar-test");
+    Path directory = Files.createTempDirectory(shm, "ashlar-test");
     try {
-      Path target = there.resolve("x");
+      Path target = directory.resolve("x");
       get(false, target, "/f");
       get(false, target, "/f");
-      assertEquals(0, tasks.failures(), complaints::toString);
+      assertEquals(0, tasks.failures(), errors::toString);
       assertEquals("hello", Files.readString(target));
-      assertEquals(List.of("x"), names(there));
+      assertEquals(List.of("x"), names(directory));
     } finally {
-      Files.deleteIfExists(there.resolve("x"));
-      Files.delete(there);
+      Files.deleteIfExists(directory.resolve("x"));
+      Files.delete(directory);
     }
   }
 
-  /** They may lead to files that others write to as well. */
+  /** These paths may refer to files that other processes also write. */
   @Test
   void openFileIsWrittenInPlace() throws IOException {
     for (String name : List.of("/dev/stdout", "/dev/stderr", "/dev/fd/1", "/proc/self/fd/2")) {
@@ -143,7 +145,7 @@ class GetTest {
     remote.symlink(d.inode(), "link", "run");
     remote.setattr(d.inode(), AttrChange.NONE.mode(0500).modifiedNs(1_100_000_000_000_000_000L));
     get(true, dir.resolve("new"), "/d");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     Path run = dir.resolve("new/run");
     assertEquals("rwxr-x--x", PosixFilePermissions.toString(Files.getPosixFilePermissions(run)));
     assertEquals(1_000_000_007_123L, Files.getLastModifiedTime(run).toMillis());
@@ -155,20 +157,23 @@ class GetTest {
     Files.setPosixFilePermissions(dir.resolve("new"), PosixFilePermissions.fromString("rwx------"));
   }
 
-  /** A get that was interrupted leaves them closed to others. */
+  /** An interrupted get leaves its directories with mode 0700. */
   @Test
   void existingDirectoriesGetTheirModeAndTime() throws IOException {
     Attr sub = remote.mkdir(remote.mkdir(Attr.ROOT, "d", 0755).inode(), "sub", 0755);
     remote.setattr(sub.inode(), AttrChange.NONE.mode(0751).modifiedNs(1_100_000_000_000_000_000L));
-    Path there = Files.createDirectories(dir.resolve("d/sub"));
-    Files.setPosixFilePermissions(there, PosixFilePermissions.fromString("rwx------"));
+    Path directory = Files.createDirectories(dir.resolve("d/sub"));
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
     get(true, dir, "/d");
-    assertEquals(0, tasks.failures(), complaints::toString);
-    assertEquals("rwxr-x--x", PosixFilePermissions.toString(Files.getPosixFilePermissions(there)));
-    assertEquals(1_100_000_000_000L, Files.getLastModifiedTime(there).toMillis());
+    assertEquals(0, tasks.failures(), errors::toString);
+    assertEquals(
+        "rwxr-x--x", PosixFilePermissions.toString(Files.getPosixFilePermissions(directory)));
+    assertEquals(1_100_000_000_000L, Files.getLastModifiedTime(directory).toMillis());
   }
 
-  /** Owners are not restored: it would act for whoever copied it, for root if need be. */
+  /**
+   * Owners are not restored, so a setuid file would run as the user who copied it, possibly root.
+   */
   @Test
   void setIdBitsAreDropped() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 07777);
@@ -177,7 +182,7 @@ class GetTest {
     Files.setAttribute(replaced, "unix:mode", 06755);
     get(true, dir, "/d");
     get(false, replaced, "/d/f");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals(01777, LocalAttributes.mode(dir.resolve("d")));
     assertEquals(0755, LocalAttributes.mode(dir.resolve("d/f")));
     assertEquals(0755, LocalAttributes.mode(replaced));
@@ -195,7 +200,7 @@ class GetTest {
     file(t.inode(), "y", "good");
     get(true, into, "/t");
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("symbolic link"), complaints::toString);
+    assertTrue(errors.getFirst().contains("symbolic link"), errors::toString);
     assertEquals(List.of(), names(outside));
     assertEquals("good", Files.readString(into.resolve("t/y")));
     get(true, into.resolve("t"), "/t/x");
@@ -218,7 +223,7 @@ class GetTest {
     }
     get(true, into, "/t");
     get(false, into, "/f");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals("mine", Files.readString(outside));
     for (String name : List.of("file", "directory", "nothing")) {
       assertFalse(Files.isSymbolicLink(into.resolve("t").resolve(name)));
@@ -227,13 +232,13 @@ class GetTest {
     assertEquals("hello", Files.readString(into.resolve("f")));
   }
 
-  /** The destination itself is followed: who typed it knows where it leads. */
+  /** A link that is given as the destination is followed, because the user chose it. */
   @Test
   void theDestinationMayBeALink() throws IOException {
     Path real = Files.createDirectory(dir.resolve("real"));
     Path link = Files.createSymbolicLink(dir.resolve("link"), Path.of("real"));
     get(true, link, "/");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals(List.of("f"), names(real));
   }
 
@@ -242,7 +247,7 @@ class GetTest {
     file(remote.mkdir(Attr.ROOT, "d", 0755).inode(), "f", "second");
     get(false, dir, "/f", "/d/f");
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("/d/f"), complaints::toString);
+    assertTrue(errors.getFirst().contains("/d/f"), errors::toString);
     assertEquals("hello", Files.readString(dir.resolve("f")));
   }
 
@@ -254,7 +259,7 @@ class GetTest {
       file(t.inode(), "only " + tree, tree);
     }
     get(true, dir, "/a/t", "/b/t");
-    assertEquals(1, tasks.failures(), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
     assertEquals("a", Files.readString(dir.resolve("t/both")));
     assertEquals(List.of("both", "only a", "only b"), names(dir.resolve("t")));
   }
@@ -266,7 +271,7 @@ class GetTest {
     for (String typed : List.of("/link/", "/link/.")) {
       Path to = Files.createDirectory(dir.resolve("to" + typed.length()));
       get(true, to, typed);
-      assertEquals(0, tasks.failures(), complaints::toString);
+      assertEquals(0, tasks.failures(), errors::toString);
       assertEquals("inside", Files.readString(to.resolve("link/g")));
       assertTrue(Files.isDirectory(to.resolve("link"), LinkOption.NOFOLLOW_LINKS));
     }
@@ -309,7 +314,7 @@ class GetTest {
       remote.setattr(fresh.inode(), AttrChange.NONE.mode(0600).modifiedNs(1_000_000_000L));
     });
     get(recursive, dir.resolve("x"), recursive ? "/d" : "/d/f");
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     Path copy = dir.resolve(recursive ? "x/f" : "x");
     assertEquals("new bytes", Files.readString(copy));
     assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(copy)));
@@ -323,11 +328,14 @@ class GetTest {
     remote.beforeReading(() -> remote.remove("/f"));
     get(false, dir, "/f");
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("NOT_FOUND: f"), complaints::toString);
+    assertTrue(errors.getFirst().contains("NOT_FOUND: f"), errors::toString);
     assertEquals(List.of(), names(dir));
   }
 
-  /** A symbolic link that took a file's place is not followed where links are kept. */
+  /**
+   * A recursive copy preserves links, so it must not follow one that replaced a file during the
+   * copy.
+   */
   @Test
   void recursiveCopyDoesNotFollowANewLink() throws IOException {
     Attr d = remote.mkdir(Attr.ROOT, "d", 0755);

@@ -34,8 +34,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 class PutTest {
   @TempDir Path dir;
   private final FakeRemote remote = new FakeRemote();
-  private final List<String> complaints = new CopyOnWriteArrayList<>();
-  private final Tasks tasks = new Tasks(4, complaints::add);
+  private final List<String> errors = new CopyOnWriteArrayList<>();
+  private final Tasks tasks = new Tasks(4, errors::add);
   private Path file;
 
   @BeforeEach
@@ -78,19 +78,22 @@ class PutTest {
   @Test
   void aFailedPutLeavesTheOldContent() throws IOException {
     put(false, "/x", file);
-    remote.failCommit("x", new AshlarException(ErrorCode.NO_SPACE, "Somebody was faster"));
+    remote.failCommit("x", new AshlarException(ErrorCode.NO_SPACE, "injected failure"));
     Files.writeString(file, "other");
     put(false, "/x", file);
     assertEquals("hello", remote.text("/x"));
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("Somebody was faster"), complaints::toString);
+    assertTrue(errors.getFirst().contains("injected failure"), errors::toString);
   }
 
-  /** Its disks went, or the masters stood still and closed its lease. */
+  /**
+   * The commit fails because disks were lost, or because the lease expired while the masters were
+   * paused.
+   */
   @ParameterizedTest
   @EnumSource(names = {"CONFLICT", "LEASE_LOST"})
-  void aFileThatWasDroppedIsWrittenAgain(ErrorCode code) throws IOException {
-    remote.failCommit("x", new AshlarException(code, "It was dropped"));
+  void putIsRetriedAfterARejectedCommit(ErrorCode code) throws IOException {
+    remote.failCommit("x", new AshlarException(code, "injected rejection"));
     put(false, "/x", file);
     assertEquals("hello", remote.text("/x"));
     assertEquals(0, tasks.failures());
@@ -115,14 +118,14 @@ class PutTest {
     remote.mkdir(d.inode(), "ä file", 0755);
     put(false, "/d", file);
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("is a directory"), complaints::toString);
+    assertTrue(errors.getFirst().contains("is a directory"), errors::toString);
   }
 
   @Test
   void directoryRequiresTheRecursiveOption() throws IOException {
     put(false, "/d", dir);
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("put -r"), complaints::toString);
+    assertTrue(errors.getFirst().contains("put -r"), errors::toString);
   }
 
   @Test
@@ -134,7 +137,7 @@ class PutTest {
     Files.createSymbolicLink(tree.resolve("link"), Path.of("run"));
     Files.setLastModifiedTime(tree, FileTime.fromMillis(1_100_000_000_000L));
     put(true, "/", dir.resolve("tree"));
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals("#!", remote.text("/tree/sub/run"));
     assertEquals("#!", remote.text("/tree/sub/link"));
     Attr a = remote.resolve("/tree/sub/run", true).attr();
@@ -153,13 +156,13 @@ class PutTest {
     Files.createSymbolicLink(dir.resolve("t/three"), Path.of("two"));
     put(true, "/", dir.resolve("t"));
     put(true, "/", dir.resolve("t"));
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals("1", remote.text("/t/one"));
     assertEquals("2", remote.text("/t/two"));
     assertEquals("2", remote.text("/t/three"));
   }
 
-  /** Both would count as copied, and one would not be there. */
+  /** Otherwise both would be reported as copied, although one was overwritten. */
   @Test
   void sourcesWithTheSameNameDoNotOverwriteEachOther() throws IOException {
     remote.mkdir(Attr.ROOT, "d", 0755);
@@ -167,7 +170,7 @@ class PutTest {
     Path second = Files.writeString(Files.createDirectory(dir.resolve("b")).resolve("x"), "second");
     put(false, "/d", first, second, file);
     assertEquals(1, tasks.failures());
-    assertTrue(complaints.getFirst().contains("/d/x"), complaints::toString);
+    assertTrue(errors.getFirst().contains("/d/x"), errors::toString);
     assertEquals("first", remote.text("/d/x"));
     assertEquals("hello", remote.text("/d/ä file"));
   }
@@ -180,12 +183,12 @@ class PutTest {
       Files.writeString(t.resolve("only " + tree), tree);
     }
     put(true, "/", dir.resolve("a/t"), dir.resolve("b/t"));
-    assertEquals(1, tasks.failures(), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
     assertEquals("a", remote.text("/t/both"));
     assertEquals("a", remote.text("/t/only a"));
     assertEquals("b", remote.text("/t/only b"));
     put(true, "/", dir.resolve("b/t"));
-    assertEquals(1, tasks.failures(), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
     assertEquals("b", remote.text("/t/both"));
   }
 
@@ -195,11 +198,11 @@ class PutTest {
     Path a = Files.createDirectory(dir.resolve("a"));
     Files.writeString(a.resolve("ä file"), "other");
     put(true, "/", file, a.resolve("."));
-    assertEquals(1, tasks.failures(), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
     assertEquals("hello", remote.text("/ä file"));
   }
 
-  /** It would lead the second source to wherever the first one's link points. */
+  /** Otherwise the second source would be written to the target of the first source's link. */
   @Test
   void nothingIsWrittenThroughALinkOfAnotherSource() throws IOException {
     remote.mkdir(Attr.ROOT, "elsewhere", 0755);
@@ -207,7 +210,7 @@ class PutTest {
     Files.createSymbolicLink(link, Path.of("/elsewhere"));
     Files.writeString(Files.createDirectories(dir.resolve("b/t/x")).resolve("f"), "second");
     put(true, "/", dir.resolve("a/t"), dir.resolve("b/t"));
-    assertEquals(1, tasks.failures(), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
     assertNull(remote.text("/elsewhere/f"));
   }
 
@@ -225,14 +228,14 @@ class PutTest {
             .waitFor());
     put(true, "/", tree);
     String name = FileNames.fromBytes("caf\u00e9 +".getBytes(StandardCharsets.ISO_8859_1));
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals("text", remote.text("/tree/" + name + "/" + name));
     assertEquals(name, remote.readlink(remote.resolve("/tree/link", false).attr().inode()));
     assertEquals("text", Files.readString(tree.resolve(LocalPaths.of(name + "/" + name))));
   }
 
   @Test
-  void aFileIsWrittenThroughALinkOfItsName() throws IOException {
+  void fileIsWrittenThroughALinkAtTheDestination() throws IOException {
     put(false, "/real", file);
     remote.symlink(Attr.ROOT, "link", "real");
     Files.writeString(file, "through");
@@ -241,7 +244,7 @@ class PutTest {
     assertEquals("real", remote.readlink(remote.resolve("/link", false).attr().inode()));
   }
 
-  /** An earlier put may have stored them: they do not choose what a later one writes over. */
+  /** Links stored by an earlier put must not redirect the writes of a later one. */
   @Test
   void aTreeIsNotWrittenThroughLinksInTheCluster() throws IOException {
     Path tree = Files.createDirectory(dir.resolve("t"));
@@ -250,7 +253,7 @@ class PutTest {
     Path link = Files.createSymbolicLink(tree.resolve("link"), Path.of("a"));
     Path current = Files.createSymbolicLink(tree.resolve("current"), Path.of("v1"));
     put(true, "/", tree);
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     Files.delete(link);
     Files.writeString(link, "file");
     Files.delete(current);
@@ -259,26 +262,26 @@ class PutTest {
     assertEquals("a", remote.text("/t/a"));
     assertEquals("file", remote.text("/t/link"));
     assertEquals("old", remote.text("/t/v1/f"));
-    assertEquals(1, tasks.failures(), complaints::toString);
-    assertTrue(complaints.getFirst().contains("/t/current is in the way"), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
+    assertTrue(errors.getFirst().contains("/t/current is in the way"), errors::toString);
     put(false, "/t", tree.resolve("link"));
     assertEquals("a", remote.text("/t/a"));
   }
 
-  /** The usual switch from one version to the next. */
+  /** Replacing a link is the usual way to switch versions. */
   @Test
   void linkReplacesALinkButNotItsTarget() throws IOException {
     put(false, "/v1", file);
     remote.symlink(Attr.ROOT, "latest", "v1");
     put(true, "/latest", Files.createSymbolicLink(dir.resolve("latest"), Path.of("v2")));
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     assertEquals("hello", remote.text("/v1"));
     assertEquals("v2", remote.readlink(remote.resolve("/latest", false).attr().inode()));
   }
 
-  /** As with cp: the slash asks for what the link points to. */
+  /** As with cp, a trailing slash follows the link. */
   @Test
-  void aLinkWithASlashIsTheDirectoryItself() throws IOException {
+  void trailingSlashFollowsALink() throws IOException {
     Path tree = Files.createDirectory(dir.resolve("t"));
     Files.writeString(tree.resolve("x"), "x");
     Files.createSymbolicLink(dir.resolve("link"), tree);
@@ -286,11 +289,11 @@ class PutTest {
     put(true, "/", List.of(dir + "/link/", dir + "/to file/"));
     assertEquals("x", remote.text("/link/x"));
     assertTrue(remote.resolve("/link", false).attr().isDirectory());
-    assertEquals(1, tasks.failures(), complaints::toString);
-    assertTrue(complaints.getFirst().contains("not a directory"), complaints::toString);
+    assertEquals(1, tasks.failures(), errors::toString);
+    assertTrue(errors.getFirst().contains("not a directory"), errors::toString);
   }
 
-  /** A put that was interrupted leaves them closed to others. */
+  /** An interrupted put leaves its directories with mode 0700. */
   @Test
   void existingDirectoriesGetTheirModeAndTime() throws IOException {
     Path tree = Files.createDirectories(dir.resolve("t/sub"));
@@ -298,7 +301,7 @@ class PutTest {
     Files.setLastModifiedTime(tree, FileTime.fromMillis(1_100_000_000_000L));
     remote.mkdir(remote.mkdir(Attr.ROOT, "t", 0700).inode(), "sub", 0700);
     put(true, "/", dir.resolve("t"));
-    assertEquals(0, tasks.failures(), complaints::toString);
+    assertEquals(0, tasks.failures(), errors::toString);
     Attr sub = remote.resolve("/t/sub", true).attr();
     assertEquals(0755, sub.mode());
     assertEquals(1_100_000_000_000_000_000L, sub.modifiedNs());
@@ -319,6 +322,6 @@ class PutTest {
     }
     put(true, "/", dir.resolve("many"));
     assertTrue(tasks.stopped());
-    assertEquals(1, complaints.size(), complaints::toString);
+    assertEquals(1, errors.size(), errors::toString);
   }
 }

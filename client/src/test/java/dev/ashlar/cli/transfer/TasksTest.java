@@ -11,11 +11,12 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
+/** Tests how the parallel tasks of the file commands count failures and stop. */
 class TasksTest {
-  private final List<String> complaints = new CopyOnWriteArrayList<>();
-  private final Tasks tasks = new Tasks(2, complaints::add);
+  private final List<String> errors = new CopyOnWriteArrayList<>();
+  private final Tasks tasks = new Tasks(2, errors::add);
 
-  /** The file it was to copy is missing, whatever the reason. */
+  /** The task's file was not copied, whatever it threw. */
   @Test
   void taskThatThrowsAnErrorCountsAsFailed() throws IOException {
     tasks.start(
@@ -25,18 +26,18 @@ class TasksTest {
         });
     tasks.join();
     assertEquals(1, tasks.failures());
-    assertEquals(1, complaints.size());
-    assertTrue(complaints.getFirst().contains("Java heap space"), complaints::toString);
+    assertEquals(1, errors.size());
+    assertTrue(errors.getFirst().contains("Java heap space"), errors::toString);
   }
 
-  /** Whatever follows would be fetched from the cluster for nothing. */
+  /** The remaining tasks would download data that cannot be stored. */
   @Test
-  void aFullDiskEndsTheJob() throws IOException {
+  void fullLocalDiskStopsAllTasks() throws IOException {
     Path full = Path.of("/dev/full");
     assumeTrue(Files.exists(full));
     tasks.start("x", () -> Files.write(full, new byte[1]));
     tasks.join();
     assertEquals(1, tasks.failures());
-    assertTrue(tasks.stopped(), complaints::toString);
+    assertTrue(tasks.stopped(), errors::toString);
   }
 }

@@ -24,7 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Unusual trees and changing sources. The shell creates what the JDK cannot. */
+/**
+ * Round-trips unusual trees and changing sources through put and get. A shell creates the files
+ * that the JDK cannot.
+ */
 class TreeRoundTripTest {
   @TempDir Path dir;
   private final FakeRemote remote = new FakeRemote();
@@ -74,7 +77,7 @@ class TreeRoundTripTest {
   }
 
   @Test
-  void keepsAnInvalidNameApartFromOneThatItDecodesLike() throws IOException {
+  void invalidUtf8NameDoesNotCollideWithTheReplacementCharacter() throws IOException {
     sh("mkdir t; printf bad > t/$'\\xff'; printf good > t/$'\\xef\\xbf\\xbd'");
     put("t");
     get("/t");
@@ -134,7 +137,7 @@ class TreeRoundTripTest {
     }
   }
 
-  /** Stores a good copy, then puts data, a hole and more data while a script changes them. */
+  /** Stores a good copy, and then puts a sparse file over it while a script changes the source. */
   private String putDuring(String change) throws IOException {
     sh("printf good > f");
     put("f");

@@ -36,7 +36,7 @@ class JobSettingsTest {
   }
 
   @Test
-  void jobThatHasLostItsSettingsKeepsTheMonthsThatItFinds() {
+  void jobWithoutSettingsKeepsExistingMonthlySnapshots() {
     List<Point> months =
         IntStream.range(0, 12).mapToObj(i -> round(Duration.ofDays(20_000 + 31 * i))).toList();
     JobSettings adopted = JobSettings.initial(months, true);
@@ -66,7 +66,7 @@ class JobSettingsTest {
   }
 
   @Test
-  void locksOfAnyTermFitIntoADirectory() throws AshlarException {
+  void locksOfAnyDurationStayWithinTheSnapshotLimit() throws AshlarException {
     for (Duration term = Duration.ofSeconds(1);
         term.toDays() < 20_000;
         term = term.multipliedBy(2)) {

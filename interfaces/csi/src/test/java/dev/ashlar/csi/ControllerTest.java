@@ -46,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The controller's calls, against a real cluster. */
+/** Tests the CSI controller service against a real cluster. */
 class ControllerTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -71,7 +71,7 @@ class ControllerTest {
   }
 
   @AfterEach
-  void nothingIsLeft() throws IOException {
+  void assertNothingIsLeft() throws IOException {
     for (String name :
         List.of("volumes", "snapshots", "deleted", "attachments", "directories", "unfinished")) {
       assertEquals(List.of(), new Records(fs, name).keys("", 10), name);
@@ -215,7 +215,7 @@ class ControllerTest {
   }
 
   @Test
-  void aDetachThatIsOvertakenKeepsTheNextAttachment() throws IOException {
+  void slowDetachDoesNotRemoveANewerAttachment() throws IOException {
     String id = csi.create("v", RAW, MIB, "");
     Records attachments = new Cluster(fs).attachments();
     attachments.putIfAbsent(id, "a");

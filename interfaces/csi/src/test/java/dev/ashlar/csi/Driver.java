@@ -34,7 +34,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.function.Executable;
 
-/** A plugin in its own process, and the calls of a container orchestrator. */
+/** Runs the CSI plugin in its own process, and calls it as a container orchestrator would. */
 final class Driver implements AutoCloseable {
   static final long MIB = 1 << 20;
   static final VolumeCapability RAW =
@@ -46,7 +46,7 @@ final class Driver implements AutoCloseable {
   private final ManagedChannel channel;
   private Process process;
 
-  /** Keeps its files in {@code dir}, as if that were a host of its own. */
+  /** Starts the plugin with {@code dir} as its home, to simulate a separate host. */
   Driver(ProcessCluster cluster, Path dir, String... options) throws IOException {
     socket = Files.createDirectories(dir).resolve("csi.sock");
     List<String> command =
@@ -93,7 +93,7 @@ final class Driver implements AutoCloseable {
     return mode(mode).setMount(VolumeCapability.Mount.newBuilder().setFsType(type)).build();
   }
 
-  /** For raw, shared, or the type of a file system. */
+  /** Returns the capability for "raw", "shared", or a file system type such as "ext4". */
   static VolumeCapability capability(String name) {
     return switch (name) {
       case "raw" -> RAW;

@@ -43,7 +43,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Two nodes on this machine, with real mounts. The second has a separate mounter. */
+/**
+ * Tests the CSI node service with two nodes on this machine and real mounts. The second has a
+ * separate mounter process.
+ */
 @Tag("extended")
 class NodeTest {
   /** XFS needs 300 MiB. */
@@ -89,7 +92,7 @@ class NodeTest {
     pods.forEach(Pod::stop);
   }
 
-  /** A volume on a node, as the kubelet handles it. */
+  /** Stages and publishes a volume on a node, as the kubelet does. */
   private final class Pod {
     final Driver node;
     final String id;
@@ -251,9 +254,9 @@ class NodeTest {
   }
 
   @Test
-  void onlyAnUnfinishedFormatIsFormattedOver() throws IOException {
+  void onlyAnInterruptedFormatIsRepeated() throws IOException {
     Pod raw = new Pod(a, a.create("used", RAW, BYTES, ""), RAW);
-    new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4"); // obsolete once it is used raw
+    new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4"); // raw use makes this obsolete
     raw.start().write("one");
     raw.stop();
     Pod pod = new Pod(a, raw.id, Driver.capability("ext4"));

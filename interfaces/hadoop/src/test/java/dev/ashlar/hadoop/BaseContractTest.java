@@ -6,6 +6,7 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileSystemContractBaseTest;
 import org.junit.jupiter.api.BeforeEach;
 
+/** Runs Hadoop's basic FileSystem contract tests. */
 class BaseContractTest extends FileSystemContractBaseTest {
   @BeforeEach
   void connect() throws IOException {

@@ -6,6 +6,7 @@ import org.apache.hadoop.fs.FileContextMainOperationsBaseTest;
 import org.apache.hadoop.fs.FileContextTestHelper;
 import org.junit.jupiter.api.BeforeEach;
 
+/** Runs Hadoop's FileContext test suite. */
 class FileContextTest extends FileContextMainOperationsBaseTest {
   @Override
   @BeforeEach

@@ -130,7 +130,7 @@ class HadoopFileSystemTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation") // programs still call the form without a path
+  @SuppressWarnings("deprecation") // programs still call the overload without a path
   void defaultBlockSizeIsThatOfFiles() throws IOException {
     long size = fs.getFileStatus(write("file", "text")).getBlockSize();
     assertEquals(size, fs.getDefaultBlockSize());
@@ -254,7 +254,8 @@ class HadoopFileSystemTest {
         assertEquals(1, admin.resolve("/w").attr().size());
         assertThrows(AccessControlException.class, () -> own.mkdirs(new Path("/other")));
 
-        // The user's delete may still be running, and must get back what it cannot remove.
+        // The user's delete may still be running, so another client must not clean up its hidden
+        // tree.
         String hidden = "/w/.ashlar-deleted-1000-" + new UUID(1, 2);
         admin.mkdirs(hidden + "/protected", 0700);
         assertFalse(new Names(admin).delete(new Path("/w/missing"), true));
@@ -280,7 +281,7 @@ class HadoopFileSystemTest {
   }
 
   @Test
-  void aNameThatOnlyResemblesAHiddenOneIsOrdinary() throws IOException {
+  void nameThatOnlyResemblesAHiddenOneIsListed() throws IOException {
     Path file = write(".ashlar-deleted-mine/f", "text");
 
     assertEquals(1, fs.listStatus(dir).length);
@@ -309,7 +310,7 @@ class HadoopFileSystemTest {
   }
 
   @Test
-  void ownersHaveTheNamesOfThisHostOrNumbers() throws IOException {
+  void ownersAreLocalUserNamesOrNumericIds() throws IOException {
     Path path = write("f", "");
     assertEquals(System.getProperty("user.name"), fs.getFileStatus(path).getOwner());
     fs.setOwner(path, "root", "54321");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The packaged jar, in a JVM that has no other part of Ashlar. */
+/** Tests the packaged jar in a JVM that has no other part of Ashlar on its class path. */
 @Tag("extended")
 class JarTest {
   /** Uses FileContext first, so that nothing else can have registered it. */

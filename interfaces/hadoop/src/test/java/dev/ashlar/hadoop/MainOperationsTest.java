@@ -5,6 +5,7 @@ import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSMainOperationsBaseTest;
 import org.apache.hadoop.fs.FileSystem;
 
+/** Runs Hadoop's suite for the main FileSystem operations. */
 class MainOperationsTest extends FSMainOperationsBaseTest {
   MainOperationsTest() {
     super("/main");
@@ -15,7 +16,8 @@ class MainOperationsTest extends FSMainOperationsBaseTest {
     return FileSystem.newInstance(Contract.ROOT, new Configuration());
   }
 
-  // Without @Test, these two are left out: a cluster without credentials checks no permissions.
+  // Overriding these two without the Test annotation skips them. An insecure cluster checks no
+  // permissions.
   @Override
   public void testListStatusThrowsExceptionForUnreadableDir() {}
 

@@ -6,13 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
+/** Tests the mapping from readdir positions to names. */
 final class ListedNamesTest {
   private static String name(int number) {
     return number + "x".repeat(number % 240);
   }
 
   @Test
-  void everyPositionLeadsBackToItsNameAlsoBeyondMemory() throws IOException {
+  void everyPositionMapsToItsNameEvenAfterSpilling() throws IOException {
     try (ListedNames listed = new ListedNames()) {
       long[] positions = new long[30_001];
       for (int i = 1; i < positions.length; i++) {

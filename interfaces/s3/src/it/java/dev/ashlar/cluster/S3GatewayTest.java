@@ -157,7 +157,7 @@ class S3GatewayTest {
   }
 
   @Test
-  void aChangeOfTheFileGivesANewEtagEvenWithTheOldTime() throws IOException {
+  void changedFileGetsANewEtagEvenIfItsMtimeIsRestored() throws IOException {
     String etag = put("a/b", "text");
     assertEquals("\"1cb251ec0d568de6a929b520c4aed8d1\"", etag);
     assertEquals(etag, other.headObject(b -> b.bucket(bucket).key("a/b")).eTag());
@@ -306,7 +306,7 @@ class S3GatewayTest {
   }
 
   @Test
-  void noLinkLeadsOutOfABucket() throws IOException {
+  void symlinksCannotEscapeABucket() throws IOException {
     put("secret", "x");
     String first = bucket;
     createBucket();
@@ -321,7 +321,7 @@ class S3GatewayTest {
   }
 
   @Test
-  void onlyDirectoriesThatAPutCreatedGoWithTheirLastObject() throws IOException {
+  void onlyImplicitDirectoriesAreRemovedWithTheirLastObject() throws IOException {
     long own = host.mkdir(inode(""), "own", 0755).inode();
     put("own/a/b/c", "x");
     s3.deleteObject(b -> b.bucket(bucket).key("own/a/b/c"));
@@ -329,7 +329,7 @@ class S3GatewayTest {
   }
 
   @Test
-  void aBucketGoesWithItsEmptyDirectoriesUnlessOneHasAQuota() throws IOException {
+  void deleteBucketRemovesEmptyDirectoriesUnlessOneHasAQuota() throws IOException {
     long limited = host.mkdirs("/buckets/" + bucket + "/a/b", 0755).inode();
     admin.quotas().set(limited, 1 << 20, 0);
     long other = host.mkdir(inode(""), "other", 0755).inode();
@@ -380,7 +380,7 @@ class S3GatewayTest {
   }
 
   @Test
-  void keysAreLimitedHiddenAndRemovable() throws IOException {
+  void accessKeysAreScopedHiddenFromClientsAndRemovable() throws IOException {
     put("k", "x");
     assertEquals(
         ErrorCode.PERMISSION, assertThrows(AshlarException.class, host.accessKeys()::list).code());

@@ -71,7 +71,10 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 import software.amazon.awssdk.utils.AttributeMap;
 
-/** What browsers, slow clients and damaged transfers send to a gateway. */
+/**
+ * Tests the gateway's HTTP handling: presigned URLs, browser forms, slow clients and corrupted
+ * payloads.
+ */
 class S3HttpTest {
   private static final String DOMAIN = "s3.test";
   private static final Duration HOUR = Duration.ofHours(1);
@@ -135,7 +138,10 @@ class S3HttpTest {
     return s3.listObjectsV2(b -> b.bucket(bucket)).contents().stream().map(S3Object::key).toList();
   }
 
-  /** A URL with the bucket in its host name, which is never resolved. */
+  /**
+   * Returns the path and query of a presigned URL with the bucket in its host name. That name is
+   * never resolved.
+   */
   private String presign(String method, String name) {
     try (S3Presigner signer =
         S3Presigner.builder()
@@ -194,7 +200,7 @@ class S3HttpTest {
   }
 
   @Test
-  void aPresignedUrlAllowsOneRequestForAWhile() throws IOException {
+  void presignedUrlAllowsOnlyItsRequestUntilItExpires() throws IOException {
     String put = presign("PUT", "p q+é");
     String get = presign("GET", "p q+é");
     expect("200 OK", send("PUT", put, DATA));
@@ -251,7 +257,7 @@ class S3HttpTest {
   }
 
   @Test
-  void aHeaderCannotCancelThePayloadHashOfAUrl() throws Exception {
+  void headerCannotOverrideThePayloadHashOfAPresignedUrl() throws Exception {
     String hash = HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(DATA));
     String time = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
     String scope = time.substring(0, 8) + "/r/s3/aws4_request";
@@ -322,7 +328,7 @@ class S3HttpTest {
       throws Exception {
     try (S3Gateway own =
             gateway(scheme.equals("https") ? tls() : null, HOUR, HttpServer.Limits.DEFAULT);
-        Damaging wire = new Damaging();
+        CorruptingHttpClient wire = new CorruptingHttpClient();
         S3Client client =
             S3GatewayTest.builder(scheme + "://127.0.0.1:" + own.port(), key)
                 .httpClient(wire)
@@ -345,7 +351,7 @@ class S3HttpTest {
   }
 
   /** Changes one byte of the object named {@code damaged}, after it has been signed. */
-  private static final class Damaging implements SdkHttpClient {
+  private static final class CorruptingHttpClient implements SdkHttpClient {
     private final SdkHttpClient wire =
         Apache5HttpClient.builder()
             .buildWithDefaults(
@@ -388,9 +394,9 @@ class S3HttpTest {
     return SslContextBuilder.forServer(keys).build();
   }
 
-  /** Together they announce several times the memory that writers share. */
+  /** The stalled uploads together declare several times the memory that all writers share. */
   @Test
-  void stalledUploadsStopNoOtherAndCanGoOn() throws IOException {
+  void stalledUploadsDoNotBlockOthersAndCanResume() throws IOException {
     byte[] large = FixtureFiles.bytes(2, 8 << 20);
     List<Socket> stalled = new ArrayList<>();
     try {

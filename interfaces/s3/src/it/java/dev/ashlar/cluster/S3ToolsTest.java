@@ -17,7 +17,10 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** Real clients against the gateway of {@code up --s3}, and against two of which one is killed. */
+/**
+ * Runs awscli, rclone and restic against the gateway of {@code up --s3}, and against two gateways
+ * while one is killed.
+ */
 @Tag("extended")
 class S3ToolsTest {
   @TempDir Path dir;
@@ -39,7 +42,10 @@ class S3ToolsTest {
     run(cluster, "", script);
   }
 
-  /** An empty URL stands for the cluster's own gateway. */
+  /**
+   * Runs a script against the gateway at this URL, or against the cluster's own if the URL is
+   * empty.
+   */
   private void run(LocalCluster cluster, String url, String script) {
     String setup =
         """

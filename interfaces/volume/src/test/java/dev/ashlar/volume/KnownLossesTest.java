@@ -26,7 +26,7 @@ final class KnownLossesTest {
   }
 
   @Test
-  void aCellOfTheLastStripeIsLostInTheSlicesThatTheShorterBlockReaches() {
+  void lastStripeLosesOnlyTheSlicesWhereBothMissingBlocksHaveData() {
     assertEquals(
         List.of(new RangeSet.Range(64 * KIB, 96 * KIB), new RangeSet.Range(128 * KIB, 148 * KIB)),
         lost(148 * KIB));

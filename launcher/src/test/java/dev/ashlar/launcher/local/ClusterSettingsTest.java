@@ -46,7 +46,7 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void settingsOfServersArePutOverEarlierOnesAndMakeSense() {
+  void serverSettingsOverrideStoredOnesAndAreValidated() {
     ServerSettings kept =
         new ServerSettings(new TreeMap<>(Map.of("capacity", "2t", "scrub-rate", "1m")));
     ServerSettings given = new ServerSettings(new TreeMap<>(Map.of("scrub-rate", "2m")));
@@ -69,7 +69,7 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void changedSettingsAreReadOrRefused() throws IOException {
+  void mutatedSettingsAreReadOrRefused() throws IOException {
     Fuzz fuzz = new Fuzz(ClusterSettingsTest.class, 256 << 10);
     Path file = dir.resolve("cluster.properties");
     settings(3, 12, 2, "rs-8-2-128k").store(file);
@@ -97,7 +97,7 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void portsDoNotMeet() {
+  void portsDoNotCollide() {
     ClusterSettings s = settings(5, 200, 1, "rs-6-3");
     assertEquals(s.ports().size(), new HashSet<>(s.ports()).size());
     assertEquals(7420, s.masterPort(1));

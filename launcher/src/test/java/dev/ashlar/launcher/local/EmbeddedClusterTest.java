@@ -17,9 +17,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class EmbeddedClusterTest {
-  /** With much metadata it has to read for minutes, and would never get through. */
+  /**
+   * A master with much metadata takes minutes to start, so aborting it at the timeout would prevent
+   * it from ever starting.
+   */
   @Test
-  void aMasterThatStartsSlowlyGoesOnStarting(@TempDir Path dir) throws IOException {
+  void slowMasterCanKeepStartingAfterTheTimeout(@TempDir Path dir) throws IOException {
     AshlarException e =
         assertThrows(
             AshlarException.class,
@@ -33,14 +36,14 @@ class EmbeddedClusterTest {
 
   private static RunningMaster master(Path dir) throws IOException {
     return RunningMaster.start(
-        MasterConfig.of("m1", dir, free(), free(), List.of()),
+        MasterConfig.of("m1", dir, freeAddress(), freeAddress(), List.of()),
         Duration.ofHours(1),
         Duration.ZERO,
         false,
         RunningMaster.Jobs.THIS_PROCESS);
   }
 
-  private static String free() throws IOException {
+  private static String freeAddress() throws IOException {
     try (ServerSocket any = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       return "127.0.0.1:" + any.getLocalPort();
     }

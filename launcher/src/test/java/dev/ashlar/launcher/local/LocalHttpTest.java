@@ -31,7 +31,7 @@ class LocalHttpTest {
   }
 
   @Test
-  void defaultPortGivesWayButAnExplicitOneFails() throws Exception {
+  void busyDefaultPortFallsBackButABusyExplicitOneFails() throws Exception {
     int port = Ports.free();
     LocalHttp automatic = cluster(3, port - 9, "auto");
     LocalHttp explicit = cluster(3, port + 100, "127.0.0.1:" + (port - 4));
@@ -48,7 +48,7 @@ class LocalHttpTest {
   }
 
   @Test
-  void offAndMalformedValues() throws Exception {
+  void acceptsOffAndRejectsMalformedValues() throws Exception {
     assertNull(HttpOption.parse(cluster(1, 7420, "OFF").shared()));
     for (String text : List.of("", "8080", "http://localhost:1", "localhost:99999")) {
       assertThrows(UsageException.class, () -> LocalHttp.normalize(text), text);

@@ -91,13 +91,15 @@ class ServerArgumentsTest {
     assertEquals(5, c.rebuild().slots());
   }
 
-  /** A directory may be called so, and data must not go elsewhere. */
+  /**
+   * A directory name may contain a comma, and splitting it would put the data in the wrong place.
+   */
   @Test
   void aPathMayHaveCommas() throws UsageException, IOException {
     ChunkServerConfig c =
         server("--name", "s", "--listen", "127.0.0.1:7", "--masters", "a:1", "--disk", "/d/a,b");
     assertEquals(List.of(new ChunkServerConfig.DiskDir(Path.of("/d/a,b"), 0)), c.disks());
-    refused(
+    assertRefused(
         "once for each disk",
         "--name",
         "s",
@@ -110,13 +112,13 @@ class ServerArgumentsTest {
   }
 
   @Test
-  void repackingAllTheTimeIsRefused() throws IOException, UsageException {
-    ServerArguments never = read(new MasterCommand(), "--repack-every", "0s");
-    assertThrows(UsageException.class, () -> MasterCommand.repackEvery(never));
+  void zeroRepackIntervalIsRefused() throws IOException, UsageException {
+    ServerArguments zero = read(new MasterCommand(), "--repack-every", "0s");
+    assertThrows(UsageException.class, () -> MasterCommand.repackEvery(zero));
   }
 
   @Test
-  void aFileHasTheSameKeysAndFlagsWin() throws UsageException, IOException {
+  void flagsOverrideTheConfigFile() throws UsageException, IOException {
     Path file = dir.resolve("m.properties");
     Files.writeString(
         file,
@@ -136,7 +138,7 @@ class ServerArgumentsTest {
   }
 
   @Test
-  void aShortDownAfterShortensSuspicionToo() throws UsageException, IOException {
+  void shortDownAfterAlsoShortensSuspectAfter() throws UsageException, IOException {
     MasterConfig c =
         master(
             "--name",
@@ -156,9 +158,9 @@ class ServerArgumentsTest {
   @Test
   void invalidArgumentsGiveOneSentence() throws IOException {
     Path unknown = Files.writeString(dir.resolve("x.properties"), "nmae = s\n");
-    refused("--name is missing", new String[] {});
-    refused("unknown key 'nmae'", "--config", unknown.toString());
-    refused(
+    assertRefused("--name is missing", new String[] {});
+    assertRefused("unknown key 'nmae'", "--config", unknown.toString());
+    assertRefused(
         "--listen must be HOST:PORT",
         "--name",
         "s",
@@ -168,9 +170,10 @@ class ServerArgumentsTest {
         "a:1",
         "--disk",
         "/d");
-    refused("at least one master", "--name", "s", "--listen", "127.0.0.1:0", "--disk", "/d");
-    refused("at least one disk", "--name", "s", "--listen", "127.0.0.1:0", "--masters", "a:1");
-    refused(
+    assertRefused("at least one master", "--name", "s", "--listen", "127.0.0.1:0", "--disk", "/d");
+    assertRefused(
+        "at least one disk", "--name", "s", "--listen", "127.0.0.1:0", "--masters", "a:1");
+    assertRefused(
         "not a size",
         "--name",
         "s",
@@ -180,7 +183,7 @@ class ServerArgumentsTest {
         "a:1",
         "--disk",
         "/d=much");
-    refused(
+    assertRefused(
         "not a duration",
         "--name",
         "s",
@@ -192,7 +195,7 @@ class ServerArgumentsTest {
         "/d",
         "--heartbeat",
         "often");
-    refused(
+    assertRefused(
         "twice",
         "--name",
         "s",
@@ -222,14 +225,17 @@ class ServerArgumentsTest {
     assertTrue(String.valueOf(e.getMessage()).contains("'m' is not among them"), e::getMessage);
   }
 
-  private static void refused(String why, String... arguments) {
+  private static void assertRefused(String why, String... arguments) {
     UsageException e = assertThrows(UsageException.class, () -> server(arguments));
     assertTrue(String.valueOf(e.getMessage()).contains(why), e::getMessage);
   }
 
-  /** What a local cluster is made of is what these commands take. */
+  /**
+   * The arguments that a local cluster generates for its servers must be accepted by the server
+   * commands.
+   */
   @Test
-  void membersOfALocalClusterAreMadeOfValidArguments() throws UsageException, IOException {
+  void localClusterGeneratesValidServerArguments() throws UsageException, IOException {
     ServerSettings each =
         new ServerSettings(
             new TreeMap<>(

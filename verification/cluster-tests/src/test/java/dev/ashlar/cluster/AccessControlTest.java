@@ -72,7 +72,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Roles, limits and revocation on real servers, with a pack from before security was turned on. */
+/**
+ * Roles, credential limits and revocation on real servers. Some files were packed before security
+ * was enabled.
+ */
 @Tag("extended")
 class AccessControlTest {
   private static final Duration LIMIT = Duration.ofSeconds(20);
@@ -113,7 +116,7 @@ class AccessControlTest {
   }
 
   @Test
-  void aTokenOpensOnlyTheBytesOfItsFileInDataAndParity() throws Exception {
+  void tokenRevealsOnlyItsOwnFileInDataAndParityBlocks() throws Exception {
     Credentials credentials = cluster.issue(user("reader"));
     int shared = 0;
     try (AshlarFileSystem fs = cluster.connect(credentials);
@@ -290,7 +293,7 @@ class AccessControlTest {
   }
 
   @Test
-  void rotatedKeysEndOldTokensButNotOpenReaders() throws Exception {
+  void keyRotationInvalidatesOldTokensButOpenReadersContinue() throws Exception {
     Credentials credentials = cluster.issue(user("rotation"));
     try (AshlarFileSystem fs = cluster.connect(credentials);
         FileReader reader = fs.reader("/old/2");
@@ -301,7 +304,7 @@ class AccessControlTest {
         String server = cluster.serverAddress(i);
         Message read = new ChunkRequest.ReadBlock(new BlockKey(1, 1, 0), 1, old, 0, 1);
         InProcessCluster.await(
-            "the old key to go",
+            "the old key to be retired",
             () -> failure(() -> servers.call(server, read, LIMIT)).contains("does not use"));
       }
       ByteBuffer content = ByteBuffer.allocate(packed(2).length);
@@ -489,7 +492,7 @@ class AccessControlTest {
               "the refusal", () -> failure(call).contains("client 'laptop' is revoked")));
     }
     InProcessCluster.await(
-        "an idle client to learn of it",
+        "an idle client to learn of the revocation",
         () -> admin.credentials().peers().isRevoked(lost.identity()));
     InProcessCluster.await(
         "the cached list", () -> Files.exists(cluster.masterDir(1).resolve("revocations")));

@@ -46,7 +46,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients without limits can neither read nor disturb the metadata backups on the disks. */
+/**
+ * Non-admin clients, even unrestricted ones, can neither read nor disturb the metadata backups on
+ * the disks.
+ */
 class BackupAccessTest {
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
@@ -90,7 +93,7 @@ class BackupAccessTest {
     assertEquals(code, e.code(), e.getMessage());
   }
 
-  private static void ask(RpcClient rpc, String address, Message request) throws AshlarException {
+  private static void send(RpcClient rpc, String address, Message request) throws AshlarException {
     rpc.call(address, request, LIMIT).close();
   }
 
@@ -103,12 +106,13 @@ class BackupAccessTest {
     String master = cluster.addresses().getFirst();
     try (RpcClient rpc = new RpcClient("test", Role.MASTER, client.credentials())) {
       fails(
-          ErrorCode.NOT_FOUND, () -> ask(rpc, master, new MasterRequest.GetLayout(inode, 0, 1, 0)));
+          ErrorCode.NOT_FOUND,
+          () -> send(rpc, master, new MasterRequest.GetLayout(inode, 0, 1, 0)));
       fails(
           ErrorCode.NOT_FOUND,
-          () -> ask(rpc, master, new ExtentRequest.GetLiveRanges(chunk.group(), chunk.chunk())));
+          () -> send(rpc, master, new ExtentRequest.GetLiveRanges(chunk.group(), chunk.chunk())));
       long session = chunk.chunk();
-      ask(rpc, master, new MasterRequest.Submit(session, 1, 0, new Command.OpenSession("test")));
+      send(rpc, master, new MasterRequest.Submit(session, 1, 0, new Command.OpenSession("test")));
       Command stage = new Command.Stage(0, 0600, 0, 0, "", 0, new long[0]);
       try (RpcReply reply =
           rpc.call(master, new MasterRequest.Submit(session, 2, 0, stage), LIMIT)) {
@@ -118,9 +122,9 @@ class BackupAccessTest {
                 copy.attr().inode(), copy.epoch(), 0, inode, version, 0, 1, true);
         fails(
             ErrorCode.VERSION_GONE,
-            () -> ask(rpc, master, new MasterRequest.Submit(session, 3, 0, clone)));
+            () -> send(rpc, master, new MasterRequest.Submit(session, 3, 0, clone)));
       }
-      ask(rpc, master, new MasterRequest.Submit(session, 4, 0, new Command.CloseSession()));
+      send(rpc, master, new MasterRequest.Submit(session, 4, 0, new Command.CloseSession()));
     }
     assertTrue(
         client.admin().scanContent(ExtentRequest.ScanContent.all(100)).files().stream()
@@ -138,7 +142,7 @@ class BackupAccessTest {
             0,
             1);
     try (RpcClient rpc = new RpcClient("test", Role.CHUNK_SERVER, client.credentials())) {
-      fails(ErrorCode.BAD_TOKEN, () -> ask(rpc, block.server(), read));
+      fails(ErrorCode.BAD_TOKEN, () -> send(rpc, block.server(), read));
     }
   }
 
@@ -152,10 +156,10 @@ class BackupAccessTest {
           new ExtentRequest.Renew(
               0, new long[0], List.of(new ExtentRequest.Pin(backup.inode(), backup.version())));
       for (int id = 2; id <= 3; id++) {
-        ask(rpc, cluster.addresses().getFirst(), pin);
+        send(rpc, cluster.addresses().getFirst(), pin);
         backUp(id);
       }
-      ask(rpc, cluster.addresses().getFirst(), pin);
+      send(rpc, cluster.addresses().getFirst(), pin);
     }
     assertHidden(backup.inode(), backup.version());
   }
@@ -188,7 +192,7 @@ class BackupAccessTest {
           fails(
               ErrorCode.NOT_FOUND,
               () ->
-                  ask(
+                  send(
                       rpc,
                       cluster.addresses().getFirst(),
                       new MasterRequest.Submit(1, 1, 0, hold)));

@@ -87,7 +87,7 @@ final class Browser implements AutoCloseable {
     }
   }
 
-  /** Finds a program on PATH. Without it the test is skipped, or fails in CI. */
+  /** Finds a program on PATH. If it is missing, the test is skipped, or fails in CI. */
   static String program(String name) {
     Optional<Path> found =
         Stream.of(System.getenv("PATH").split(":", -1))

@@ -11,10 +11,14 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests {@code up --busy}, which gives a cluster a snapshot, a quota, a backup pin and an active
+ * volume.
+ */
 @Tag("extended")
 class BusyClusterTest {
   @Test
-  void upMakesAClusterBusyOnceAndForAllLaterStarts() throws IOException {
+  void busyFlagIsIdempotentAndPersistsAcrossRestarts() throws IOException {
     try (LocalCluster cluster = LocalCluster.startEmpty(1, 2, "mirror-2");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       assertTrue(cluster.tryUp(List.of("--busy")).err().contains("before using --busy"));

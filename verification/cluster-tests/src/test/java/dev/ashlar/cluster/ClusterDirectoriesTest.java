@@ -19,9 +19,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Restoring the root leaves the cluster's own directories alone. */
+/**
+ * Restoring a snapshot of the root does not touch the system directories of CSI, volumes and S3.
+ */
 class ClusterDirectoriesTest {
-  private static final List<String> OWN =
+  private static final List<String> SYSTEM_DIRECTORIES =
       List.of("/.csi/directories", "/.volumes", "/buckets/.s3-uploads");
 
   @TempDir Path dir;
@@ -54,16 +56,16 @@ class ClusterDirectoriesTest {
   }
 
   @Test
-  void restoreLeavesThemAlone() throws IOException {
-    for (String own : OWN) {
-      mkdirs(own + "/old");
+  void restoringTheRootSkipsSystemDirectories() throws IOException {
+    for (String directory : SYSTEM_DIRECTORIES) {
+      mkdirs(directory + "/old");
     }
     mkdirs("/moved/inner");
     mkdirs("/.csi/directories/claim/lost");
     TreeReply.Snapshot snapshot = fs.snapshots().create(Attr.ROOT, "s");
-    for (String own : OWN) {
-      fs.rmdir(mkdirs(own), "old");
-      fs.snapshots().create(mkdirs(own + "/new"), "own");
+    for (String directory : SYSTEM_DIRECTORIES) {
+      fs.rmdir(mkdirs(directory), "old");
+      fs.snapshots().create(mkdirs(directory + "/new"), "own");
     }
     long claim = mkdirs("/.csi/directories/claim");
     fs.rmdir(claim, "lost");

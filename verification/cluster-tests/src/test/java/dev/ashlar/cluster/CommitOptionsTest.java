@@ -34,7 +34,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Parents, extended attributes and conditions in the commit of a put, small and large. */
+/**
+ * Tests the commit options of small and large puts: parent creation, extended attributes and
+ * conditions.
+ */
 final class CommitOptionsTest {
   @TempDir static Path dir;
   private static InProcessCluster cluster;
@@ -125,7 +128,7 @@ final class CommitOptionsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "/a", "a/", "a//b", "../a", "a/./b"})
-  void aPathThatIsNotPlainlyRelativeIsRefusedAtOnce(String path) {
+  void absoluteOrUnnormalizedPathIsRejectedBeforeWriting(String path) {
     AshlarException e =
         assertThrows(
             AshlarException.class, () -> fs.stageBelow(Attr.ROOT, path, StageOptions.DEFAULT));

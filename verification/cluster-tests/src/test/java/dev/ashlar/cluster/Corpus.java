@@ -8,8 +8,7 @@ import java.util.Random;
 import java.util.stream.Stream;
 
 /**
- * Files of every awkward size, made from a seed, and the check that a tree read back is the same
- * tree.
+ * A seeded tree of files with boundary sizes, which can be compared with a copy that was read back.
  */
 final class Corpus {
   private static final int[] SIZES = {
@@ -33,7 +32,9 @@ final class Corpus {
   }
 
   /**
-   * @param bigBytes size of one more file, to span several chunks
+   * Creates the tree.
+   *
+   * @param bigBytes the size of an additional file named "big", which should span several chunks
    */
   static Corpus make(Path root, Random random, int files, int bigBytes) throws IOException {
     for (int i = 0; i < files; i++) {
@@ -56,22 +57,22 @@ final class Corpus {
     return root;
   }
 
-  /** Every file of this tree stands under {@code other} with the same bytes, and no other file. */
+  /** Asserts that {@code other} has exactly the same files, with the same content. */
   void mustEqual(Path other) throws IOException {
-    List<Path> mine = files(root);
-    List<Path> theirs = files(other);
-    if (!mine.equals(theirs)) {
+    List<Path> expected = files(root);
+    List<Path> actual = files(other);
+    if (!expected.equals(actual)) {
       throw new AssertionError(
           "Different names: "
-              + mine.size()
+              + expected.size()
               + " written, "
-              + theirs.size()
+              + actual.size()
               + " read: "
-              + mine
+              + expected
               + " / "
-              + theirs);
+              + actual);
     }
-    for (Path file : mine) {
+    for (Path file : expected) {
       long at = Files.mismatch(root.resolve(file), other.resolve(file));
       if (at >= 0) {
         throw new AssertionError(

@@ -22,9 +22,9 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Bytes on a disk change behind the server's back: never wrong bytes, and all of it is repaired
- * (P3, P6). What is damaged holds data of a big file, so that a read meets some of the damage; what
- * none meets is found because of that.
+ * Corrupts files on the servers' disks. Reads must never return wrong bytes, and all damage must be
+ * repaired automatically (P3 and P6 in CONSISTENCY.md). The damage hits a large file, so a read
+ * finds part of it, which leads to the detection of the rest.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("extended")
@@ -51,8 +51,8 @@ class DamageTest {
   void flippedBitsAreNeverReturnedAndAreRepaired(@TempDir Path dir) throws IOException {
     int victim = cluster.holder("/corpus/big", 0);
     flipBits(largestFile(cluster.disk(victim)), 60);
-    staysTrue(dir);
-    staysCleanOverARestart(victim);
+    assertReadableAndRepaired(dir);
+    assertCleanAfterRestart(victim);
   }
 
   @Test
@@ -62,8 +62,8 @@ class DamageTest {
     try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
       file.setLength(file.length() / 2);
     }
-    staysTrue(dir);
-    staysCleanOverARestart(victim);
+    assertReadableAndRepaired(dir);
+    assertCleanAfterRestart(victim);
   }
 
   @Test
@@ -72,23 +72,25 @@ class DamageTest {
     Files.delete(largestFile(cluster.disk(victim)));
     cluster.kill("server-" + victim);
     cluster.up();
-    staysTrue(dir);
+    assertReadableAndRepaired(dir);
   }
 
-  /** On a small cluster with a scrub that is never far away. */
+  /** Uses its own small cluster with a short scrub period. */
   @Test
-  void damageThatNoReadMeetsIsFoundByTheScrub(@TempDir Path dir) throws IOException {
+  void scrubFindsDamageInUnreadData(@TempDir Path dir) throws IOException {
     try (LocalCluster scrubbed = LocalCluster.start(1, 3, "rs-2-1", "--scrub-period", "6s")) {
       Corpus files = Corpus.make(dir.resolve("files"), random, 5, 5 << 20);
       scrubbed.run("put", "-r", files.root().toString(), "/files").mustSucceed();
       flipBits(largestFile(scrubbed.disk(scrubbed.holder("/files/big", 2))), 60);
-      becomesClean(scrubbed);
+      awaitRepair(scrubbed);
     }
   }
 
-  /** More blocks are damaged than the policy can spare, but every byte is still somewhere. */
+  /**
+   * More blocks are damaged than the policy tolerates, but every byte is intact in some replica.
+   */
   @Test
-  void copiesThatAreDamagedInDifferentPlacesSaveEachOther(@TempDir Path dir) throws IOException {
+  void replicasDamagedAtDifferentOffsetsRepairEachOther(@TempDir Path dir) throws IOException {
     try (LocalCluster mirrored = LocalCluster.start(1, 2, "mirror-2", "--scrub-period", "6s")) {
       byte[] content = new byte[5 << 20];
       random.nextBytes(content);
@@ -99,7 +101,7 @@ class DamageTest {
             largestFile(mirrored.disk(server)),
             Arrays.copyOfRange(content, server << 20, (server << 20) + 64));
       }
-      becomesClean(mirrored);
+      awaitRepair(mirrored);
       mirrored.run("get", "/file", dir.resolve("again").toString()).mustSucceed();
       assertArrayEquals(content, Files.readAllBytes(dir.resolve("again")));
     }
@@ -116,7 +118,7 @@ class DamageTest {
       flipBit(largestFile(small.disk(small.holder("/parity-lost", 3))), parityLost[3]);
 
       small.run("scrub", "start", "--wait").mustSucceed();
-      becomesClean(small);
+      awaitRepair(small);
 
       for (int server : new int[] {small.holder("/both", 0), small.holder("/both", 1)}) {
         small.kill("server-" + server);
@@ -128,7 +130,7 @@ class DamageTest {
     }
   }
 
-  /** In the first of these bytes, wherever they are in the file. */
+  /** Finds these bytes in the file, and flips a bit in the first one. */
   private static void flipBit(Path path, byte[] bytes) throws IOException {
     byte[] all = Files.readAllBytes(path);
     int at = 0;
@@ -141,23 +143,23 @@ class DamageTest {
     }
   }
 
-  /** What is left of the damage, in places that nothing needs, does no harm to recovery. */
-  private void staysCleanOverARestart(int server) {
+  /** Checks that leftover damage in unused parts of the disk does not break recovery. */
+  private void assertCleanAfterRestart(int server) {
     cluster.kill("server-" + server);
     cluster.up();
-    becomesClean(cluster);
+    awaitRepair(cluster);
   }
 
-  /** Reads are right at once, and all is mended without a command. */
-  private void staysTrue(Path dir) throws IOException {
+  /** Checks that reads are correct immediately, and that the damage is repaired automatically. */
+  private void assertReadableAndRepaired(Path dir) throws IOException {
     cluster.run("get", "-r", "/corpus", dir.resolve("at-once").toString()).mustSucceed();
     corpus.mustEqual(dir.resolve("at-once"));
-    becomesClean(cluster);
+    awaitRepair(cluster);
     cluster.run("get", "-r", "/corpus", dir.resolve("healed").toString()).mustSucceed();
     corpus.mustEqual(dir.resolve("healed"));
   }
 
-  private static void becomesClean(LocalCluster cluster) {
+  private static void awaitRepair(LocalCluster cluster) {
     Await.until(
         "all damage is repaired", REPAIR_LIMIT, () -> cluster.run("fsck", "--verify").exit() == 0);
     cluster.awaitHealthy();

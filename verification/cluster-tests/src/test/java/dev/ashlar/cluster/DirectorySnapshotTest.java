@@ -60,7 +60,7 @@ class DirectorySnapshotTest {
   }
 
   @Test
-  void hasEveryAcknowledgedFsyncAndIsReadOnly() throws Exception {
+  void snapshotHasEveryAcknowledgedFsyncAndIsReadOnly() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
         AshlarFileSystem fs = cluster.connect();
         AshlarFileSystem writer = cluster.connect()) {
@@ -88,8 +88,8 @@ class DirectorySnapshotTest {
   }
 
   @Test
-  void dataThatOnlyASnapshotHasIsHealedNamedAndFreed() throws Exception {
-    // Empty, because the disks must end up without a block.
+  void snapshotOnlyDataIsHealedReportedAndFreed() throws Exception {
+    // The cluster starts empty, because the test expects no blocks at the end.
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 4).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
@@ -179,7 +179,7 @@ class DirectorySnapshotTest {
   }
 
   @Test
-  void aQuotaRefusesGrowthButNoAcknowledgedData() throws Exception {
+  void quotaRefusesGrowthButKeepsAcknowledgedData() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();

@@ -34,7 +34,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The loss of all masters, with only the backups on the disks left. */
+/**
+ * Recovers from the loss of all masters, using the metadata backups on the chunk servers' disks.
+ */
 @Tag("extended")
 class DiskRecoveryTest {
   private static final int SIZE = 16 << 20;
@@ -53,7 +55,7 @@ class DiskRecoveryTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aBusyVolumeReturnsAsOfTheBackupWithADiskMissing(boolean secure) throws Exception {
+  void activeVolumeIsRecoveredToTheBackupWithADiskMissing(boolean secure) throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, secure ? 1 : 3, 4)) {
       if (secure) {
         cluster.secure();
@@ -76,7 +78,7 @@ class DiskRecoveryTest {
         }
         assertEquals(2, fs.admin().protection().backups().size());
         InProcessCluster.await(
-            "the cleaner to drop what the backup names",
+            "the cleaner to drop data that the backup references",
             () -> fs.admin().protection().pins().getFirst().bytes() > SIZE);
       }
       String servers =
@@ -177,7 +179,7 @@ class DiskRecoveryTest {
         cluster.stopMasters();
         cluster.startMaster(1);
         InProcessCluster.await(
-            "the leader's duties",
+            "the leader to report unavailable data",
             () ->
                 fs.admin().health().reasons().stream()
                     .anyMatch(reason -> reason.code().startsWith("DATA_")));
@@ -189,7 +191,7 @@ class DiskRecoveryTest {
   }
 
   @Test
-  void aFullClusterGivesUpItsPinAndSaysSo() throws IOException {
+  void fullClusterReleasesTheBackupPinAndWarns() throws IOException {
     byte[] content = FixtureFiles.bytes(1, 60 << 20);
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {

@@ -53,7 +53,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A command whose refusal can be known beforehand changes nothing, and leaves no snapshot. */
+/**
+ * A command whose failure is predictable, such as by a quota, fails before it changes anything or
+ * takes a snapshot.
+ */
 class EarlyRefusalTest {
   private static final String QUOTA = "would have";
 
@@ -83,7 +86,7 @@ class EarlyRefusalTest {
   }
 
   @BeforeEach
-  void createSides() throws IOException {
+  void createSourceAndCopy() throws IOException {
     source = mkdirs("/source");
     copy = mkdirs("/copy");
   }
@@ -145,14 +148,17 @@ class EarlyRefusalTest {
     }
   }
 
-  /** Slots are used in turn, so this also counts the snapshots that were removed again. */
+  /**
+   * Snapshot slots are assigned in sequence, so the next slot also reveals snapshots that were
+   * created and deleted.
+   */
   private static int nextSlot() throws IOException {
     int slot = SnapshotIds.slot(fs.snapshots().create(Attr.ROOT, "probe").root());
     fs.snapshots().delete(Attr.ROOT, "probe");
     return slot;
   }
 
-  private void refusedFirst(String reason, Executable command) throws IOException {
+  private void assertRefusedEarly(String reason, Executable command) throws IOException {
     List<String> before = RandomTree.describe(fs, mkdirs(""));
     int slot = nextSlot() - rounds;
     List<TreeReply.Snapshot> snapshots = fs.snapshots().list(source);
@@ -163,13 +169,17 @@ class EarlyRefusalTest {
     assertTrue(e.getMessage().contains(reason), e::toString);
   }
 
-  /** The command is refused below each of these limits, and succeeds at them. */
-  private void needs(long directory, long bytes, long files, Executable command) throws Throwable {
+  /**
+   * Asserts that the command fails with a quota just below these values, and succeeds with exactly
+   * these.
+   */
+  private void assertNeedsQuota(long directory, long bytes, long files, Executable command)
+      throws Throwable {
     fs.quotas().set(directory, bytes - 1, 0);
-    refusedFirst(QUOTA + " " + bytes + " bytes", command);
+    assertRefusedEarly(QUOTA + " " + bytes + " bytes", command);
     if (files != 0) {
       fs.quotas().set(directory, 0, files - 1);
-      refusedFirst(QUOTA + " " + files + " files", command);
+      assertRefusedEarly(QUOTA + " " + files + " files", command);
     }
     fs.quotas().set(directory, bytes, files);
     command.execute();
@@ -186,17 +196,17 @@ class EarlyRefusalTest {
     FileHandle handle = fs.open(log, OpenMode.WRITE);
     fs.truncate(handle, 20);
     fs.release(handle);
-    needs(source, 1_020, 3, () -> restore(old, "sub", "sparse"));
-    needs(source, 1_500, 0, () -> restore(old, "log"));
+    assertNeedsQuota(source, 1_020, 3, () -> restore(old, "sub", "sparse"));
+    assertNeedsQuota(source, 1_500, 0, () -> restore(old, "log"));
     run("rm -r ~/source/sub");
     put("/source/new", 7);
-    needs(source, 1_500, 3, () -> restore(old));
+    assertNeedsQuota(source, 1_500, 3, () -> restore(old));
   }
 
   @Test
   void firstRoundIntoANewDirectory() throws Throwable {
     fs.link(put("/source/a", 100), source, "b");
-    needs(copy, 100, 3, () -> round("/copy/new/deep", false, _ -> {}));
+    assertNeedsQuota(copy, 100, 3, () -> round("/copy/new/deep", false, _ -> {}));
   }
 
   @Test
@@ -211,7 +221,7 @@ class EarlyRefusalTest {
     run("mv ~/source/old/project ~/source/old/file ~/source/anna");
     run("mv ~/source/anna ~/source/renamed");
     run("rm -r ~/source/old");
-    needs(mkdirs("/copy/anna"), 320, 3, this::round);
+    assertNeedsQuota(mkdirs("/copy/anna"), 320, 3, this::round);
   }
 
   @Test
@@ -219,12 +229,12 @@ class EarlyRefusalTest {
     put("/source/a", 100);
     put("/copy/a", 30);
     put("/copy/local", 40);
-    needs(copy, 100, 0, () -> round("/copy", true, _ -> {}));
+    assertNeedsQuota(copy, 100, 0, () -> round("/copy", true, _ -> {}));
     put("/copy/local", 40);
     put("/source/b", 50);
     fs.quotas().set(copy, 149, 0);
     assertEquals(ErrorCode.CONFLICT, assertThrows(AshlarException.class, this::round).code());
-    needs(copy, 150, 0, () -> round("/copy", true, _ -> {}));
+    assertNeedsQuota(copy, 150, 0, () -> round("/copy", true, _ -> {}));
   }
 
   @Test
@@ -236,7 +246,7 @@ class EarlyRefusalTest {
     run("rm -r ~/source/outer");
     round();
     run("rm -r ~/source/moved");
-    refusedFirst("has the snapshot 'own'", this::round);
+    assertRefusedEarly("has the snapshot 'own'", this::round);
   }
 
   private byte[] stream(Replica.Point base, Replica.Point snapshot) throws IOException {
@@ -258,7 +268,7 @@ class EarlyRefusalTest {
     put("/source/a", 100);
     Replica.Point first = replica("/source").snapshot("first", true);
     byte[] small = stream(null, first);
-    needs(copy, 100, 0, () -> receive(new ByteArrayInputStream(small)));
+    assertNeedsQuota(copy, 100, 0, () -> receive(new ByteArrayInputStream(small)));
 
     put("/source/b", 10 << 20);
     byte[] large = stream(first, replica("/source").snapshot("second", true));
@@ -268,10 +278,12 @@ class EarlyRefusalTest {
     assertTrue(
         DirectoryQuotas.isExceeded(
             assertThrows(IOException.class, () -> receive(new ByteArrayInputStream(large)))));
-    assertEquals(before, RandomTree.describe(fs, copy)); // too long to read ahead, so it is undone
+    assertEquals(
+        before,
+        RandomTree.describe(fs, copy)); // too long to check in advance, so it is rolled back
 
     Path file = Files.write(dir.resolve("stream"), large);
-    needs(copy, (10 << 20) + 100, 0, () -> receive(new FileInputStream(file.toFile())));
+    assertNeedsQuota(copy, (10 << 20) + 100, 0, () -> receive(new FileInputStream(file.toFile())));
   }
 
   private void collectDirectories(String path, List<String> found) throws IOException {
@@ -283,9 +295,12 @@ class EarlyRefusalTest {
     }
   }
 
-  /** A twin without quotas tells the result of each round, which then is the limit of the copy. */
+  /**
+   * Replicates each round to a twin without quotas first, and uses the twin's usage as the copy's
+   * quota.
+   */
   @Test
-  void randomRoundsThatJustFitAreNotRefusedFirst() throws IOException {
+  void randomRoundsThatExactlyFitPassTheEarlyCheck() throws IOException {
     try (PosixFileSystem posix = new PosixFileSystem(fs)) {
       RandomTree tree = new RandomTree(fs, posix, source, Seed.of(EarlyRefusalTest.class).random());
       mkdirs("/twin");
@@ -313,7 +328,7 @@ class EarlyRefusalTest {
         replica("/copy").checkTransfer(replica("/source"), base, state, false);
         replica("/source").remove(state);
         for (long limited : twins.values()) {
-          fs.quotas().set(limited, 0, 0); // they would decide where hard links count
+          fs.quotas().set(limited, 0, 0); // quotas would affect where hard links are charged
         }
         base = round();
       }
@@ -326,13 +341,14 @@ class EarlyRefusalTest {
     put("/source/a", 100);
     write(put("/source/sub/sparse", 0), 1 << 20, 200);
     fs.snapshots().create(source, "s");
-    needs(copy, 300, 4, () -> run("cp -r ~/source ~/copy"));
+    assertNeedsQuota(copy, 300, 4, () -> run("cp -r ~/source ~/copy"));
     put("/source/sub/b", 50);
-    needs(copy, 350, 5, () -> run("cp -r ~/source ~/copy"));
+    assertNeedsQuota(copy, 350, 5, () -> run("cp -r ~/source ~/copy"));
     put("/source/sub/c", 1);
-    needs(mkdirs("/copy/source/sub"), 251, 3, () -> run("cp -r ~/source/. ~/copy/source"));
-    needs(copy, 651, 10, () -> run("cp -r ~/source/.snapshots/s ~/copy/old"));
-    needs(copy, 801, 12, () -> run("cp ~/source/a ~/source/sub/b ~/copy"));
+    assertNeedsQuota(
+        mkdirs("/copy/source/sub"), 251, 3, () -> run("cp -r ~/source/. ~/copy/source"));
+    assertNeedsQuota(copy, 651, 10, () -> run("cp -r ~/source/.snapshots/s ~/copy/old"));
+    assertNeedsQuota(copy, 801, 12, () -> run("cp ~/source/a ~/source/sub/b ~/copy"));
   }
 
   @Test
@@ -342,21 +358,21 @@ class EarlyRefusalTest {
     try (RandomAccessFile hole = new RandomAccessFile(local.resolve("hole").toFile(), "rw")) {
       hole.setLength(1 << 20);
     }
-    needs(copy, 100, 4, () -> run("put -r " + local + " ~/copy"));
+    assertNeedsQuota(copy, 100, 4, () -> run("put -r " + local + " ~/copy"));
     Files.write(local.resolve("sub/b"), new byte[50]);
-    needs(copy, 150, 5, () -> run("put -r " + local + " ~/copy"));
+    assertNeedsQuota(copy, 150, 5, () -> run("put -r " + local + " ~/copy"));
   }
 
   @Test
   void mkdirWithParents() throws IOException {
     fs.quotas().set(copy, 0, 2);
-    refusedFirst(QUOTA, () -> run("mkdir -p ~/copy/a/b/c"));
-    refusedFirst("too long", () -> run("mkdir -p ~/copy/a/" + "x".repeat(256)));
+    assertRefusedEarly(QUOTA, () -> run("mkdir -p ~/copy/a/b/c"));
+    assertRefusedEarly("too long", () -> run("mkdir -p ~/copy/a/" + "x".repeat(256)));
     run("mkdir -p ~/copy/a/b ~/copy/a/b");
   }
 
   @Test
-  void roundThatAnotherProcessHasCompletedSaysSo() throws IOException {
+  void roundCompletedByAnotherProcessReportsTheTakeover() throws IOException {
     put("/source/a", 1);
     Consumer<Change> other =
         change -> {

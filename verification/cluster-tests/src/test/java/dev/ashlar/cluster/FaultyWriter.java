@@ -26,7 +26,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 
-/** Stores a file as rs-2-2 like a client that gets parity wrong before it checksums it. */
+/** Stores an rs-2-2 file like a buggy client: the parity is wrong, but its checksums match. */
 final class FaultyWriter implements AutoCloseable {
   private static final Policy POLICY = Policy.parse("rs-2-2");
   private static final Duration LIMIT = Duration.ofSeconds(30);
@@ -45,7 +45,7 @@ final class FaultyWriter implements AutoCloseable {
     submit(new Command.OpenSession("faulty"));
   }
 
-  /** Writes one stripe and returns its blocks as stored; the content is the first two. */
+  /** Writes one stripe and returns its blocks as stored. The first two are the data blocks. */
   byte[][] put(String name, int... wrongBlocks) throws AshlarException {
     byte[][] blocks = new byte[POLICY.width()][POLICY.cellBytes()];
     random.nextBytes(blocks[0]);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class FileBatchTest {
   @Test
-  void filesAreCreatedOrRefusedOneByOne(@TempDir Path dir) throws Exception {
+  void eachFileOfABatchSucceedsOrFailsIndependently(@TempDir Path dir) throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {

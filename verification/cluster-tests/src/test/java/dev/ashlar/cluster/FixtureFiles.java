@@ -99,7 +99,7 @@ final class FixtureFiles {
     expect(fs, "truncated", Arrays.copyOf(bytes(5, 70_001), LARGE));
     expect(fs, "replaced", bytes(6, 160_000));
     expect(fs, "a/b/hard", bytes(6, 160_000));
-    same("user.note", bytes(7, 20), fs.getxattr(inode(fs, "replaced"), "user.note"));
+    assertSameBytes("user.note", bytes(7, 20), fs.getxattr(inode(fs, "replaced"), "user.note"));
     expect(fs, "packed-1", bytes(101, 10));
     expect(fs, "packed-2", bytes(102, 3000));
     for (int i = 3; i < PACKED_FILES; i++) {
@@ -117,7 +117,10 @@ final class FixtureFiles {
     }
   }
 
-  /** Repeats with a prime period: it compresses well, yet misplaced cells differ. */
+  /**
+   * Returns bytes that repeat with a prime period, so they compress well but a misplaced cell is
+   * detected.
+   */
   static byte[] bytes(int seed, int length) {
     byte[] period = new byte[131];
     new Random(seed).nextBytes(period);
@@ -148,14 +151,14 @@ final class FixtureFiles {
     try (FileReader reader = fs.reader("/" + name)) {
       reader.transferTo(Channels.newChannel(out));
     }
-    same(name, content, out.toByteArray());
+    assertSameBytes(name, content, out.toByteArray());
   }
 
   static long inode(AshlarFileSystem fs, String name) throws AshlarException {
     return fs.lookup(Attr.ROOT, name).inode();
   }
 
-  private static void same(String name, byte[] expected, byte[] actual) {
+  private static void assertSameBytes(String name, byte[] expected, byte[] actual) {
     int at = Arrays.mismatch(expected, actual);
     if (at >= 0) {
       throw new AssertionError(name + " differs at byte " + at);

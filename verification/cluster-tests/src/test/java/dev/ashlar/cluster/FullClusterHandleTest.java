@@ -22,7 +22,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A handle survives a full cluster, and can free space on it. */
+/** Open files stay usable when the cluster or a quota is full, and the space can be freed. */
 @Tag("extended")
 class FullClusterHandleTest {
   private static final int RECORD_BYTES = 4 << 20;

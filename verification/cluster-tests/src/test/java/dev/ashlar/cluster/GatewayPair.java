@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** Two S3 gateway processes behind a TCP load balancer, which can kill one in mid-transfer. */
 final class GatewayPair implements AutoCloseable {
-  private static final int FATAL_BYTES = 2 << 20;
+  private static final int KILL_AFTER_BYTES = 2 << 20;
 
   private final LocalCluster cluster;
   private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
@@ -90,7 +90,7 @@ final class GatewayPair implements AutoCloseable {
       for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
         to.getOutputStream().write(buffer, 0, count);
         total += count;
-        if (total > FATAL_BYTES && armed.compareAndSet(true, false)) {
+        if (total > KILL_AFTER_BYTES && armed.compareAndSet(true, false)) {
           gateways[number].destroyForcibly().onExit().join();
           return;
         }

@@ -45,7 +45,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Strangers talk to the ports: they are refused and nothing is harmed (P5, P7). */
+/** Sends malformed and unauthorized requests to every port, and checks that data stays intact. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("extended")
@@ -80,91 +80,88 @@ class HostileWireTest {
     return AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
   }
 
-  private void stillWhole(Path dir) throws IOException {
+  private void assertDataIntact(Path dir) throws IOException {
     cluster.run("get", "-r", "/corpus", dir.resolve("after").toString()).mustSucceed();
     corpus.mustEqual(dir.resolve("after"));
     cluster.mustBeClean();
     cluster.mustHaveMetNoBug();
   }
 
-  /** Every port that listens, and who is there. */
-  private Map<String, Role> all() throws AshlarException {
-    Map<String, Role> all = new LinkedHashMap<>();
-    all.put(cluster.address(), Role.MASTER);
-    servers().forEach(server -> all.put(server, Role.CHUNK_SERVER));
-    return all;
+  /** The client port of each process, with the role that it serves. */
+  private Map<String, Role> ports() throws AshlarException {
+    Map<String, Role> ports = new LinkedHashMap<>();
+    ports.put(cluster.address(), Role.MASTER);
+    servers().forEach(server -> ports.put(server, Role.CHUNK_SERVER));
+    return ports;
   }
 
   @Test
   void garbageOnEveryPortHarmsNothing(@TempDir Path dir) throws IOException {
-    Map<String, Role> all = all();
-    cluster.raftAddresses().forEach(address -> all.put(address, Role.MASTER));
-    for (Map.Entry<String, Role> port : all.entrySet()) {
+    Map<String, Role> ports = ports();
+    cluster.raftAddresses().forEach(address -> ports.put(address, Role.MASTER));
+    for (Map.Entry<String, Role> port : ports.entrySet()) {
       String address = port.getKey();
       byte[] greeting = Stranger.greeting(1, port.getValue());
       for (int i = 0; i < 10; i++) {
         byte[] bytes = new byte[1 + random.nextInt(5000)];
         random.nextBytes(bytes);
-        Stranger.shout(address, bytes);
-        Stranger.shout(address, greeting, bytes);
-        Stranger.shout(address, PeerStranger.GREETING, bytes);
+        Stranger.sendRaw(address, bytes);
+        Stranger.sendRaw(address, greeting, bytes);
+        Stranger.sendRaw(address, PeerStranger.GREETING, bytes);
       }
-      Stranger.shout(address, Stranger.greeting(99, port.getValue()));
-      Stranger.shout(address, greeting, Stranger.frameHead(Integer.MAX_VALUE, 1, 100));
-      Stranger.shout(address, greeting, Stranger.frameHead(-1, 1, -1));
+      Stranger.sendRaw(address, Stranger.greeting(99, port.getValue()));
+      Stranger.sendRaw(address, greeting, Stranger.frameHead(Integer.MAX_VALUE, 1, 100));
+      Stranger.sendRaw(address, greeting, Stranger.frameHead(-1, 1, -1));
     }
-    stillWhole(dir);
+    assertDataIntact(dir);
   }
 
-  /**
-   * All requests but the one that brings new disks into the cluster: what those have nobody can
-   * read.
-   */
+  /** Sends every request type except Heartbeat, which would register disks that do not exist. */
   @Test
   void requestsOfAllKindsHarmNothing(@TempDir Path dir) throws IOException {
     List<Class<?>> kinds = new ArrayList<>(RandomRecords.members(MasterRequest.class));
     kinds.remove(MasterRequest.Heartbeat.class);
     kinds.addAll(RandomRecords.members(ChunkRequest.class));
     RandomRecords records = new RandomRecords(fuzz.seed());
-    for (Map.Entry<String, Role> port : all().entrySet()) {
-      try (Stranger stranger = new Stranger(port.getKey(), port.getValue())) {
+    for (Map.Entry<String, Role> port : ports().entrySet()) {
+      try (Stranger connection = new Stranger(port.getKey(), port.getValue())) {
         for (int i = 0; i < ROUNDS; i++) {
           for (Class<?> kind : kinds) {
-            ask(stranger, (Message) records.record(kind));
+            sendIntactAndMutated(connection, (Message) records.record(kind));
           }
         }
       }
     }
-    stillWhole(dir);
+    assertDataIntact(dir);
   }
 
-  /** As it is, then changed on its way. */
-  private void ask(Stranger stranger, Message request) throws IOException {
+  /** Sends the request intact, then mutated. */
+  private void sendIntactAndMutated(Stranger connection, Message request) throws IOException {
     byte[] header = RecordCodec.encodeMessage(request);
     byte[] payload = new byte[random.nextInt(3) * 100];
     for (byte[] each : List.of(header, fuzz.changed(header))) {
-      if (stranger.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
+      if (connection.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
         throw new AssertionError(e.detail() + ": " + request + ", seed " + fuzz.seed());
       }
     }
   }
 
-  /** Masters of another cluster, and what the network makes of their words. */
+  /** Sends Raft messages from another cluster, intact and corrupted. */
   @Test
-  void changedMessagesOfMastersHarmNothing(@TempDir Path dir) throws IOException {
-    try (PeerStranger stranger = new PeerStranger(cluster.raftAddresses().getFirst())) {
+  void foreignRaftMessagesHarmNothing(@TempDir Path dir) throws IOException {
+    try (PeerStranger connection = new PeerStranger(cluster.raftAddresses().getFirst())) {
       for (int i = 0; i < ROUNDS; i++) {
         List<byte[]> messages = PeerStranger.messages("master-1", random);
         for (int kind = 1; kind <= messages.size(); kind++) {
           byte[] message = messages.get(kind - 1);
           for (byte[] each : List.of(message, fuzz.changed(message))) {
-            String refusal = stranger.ask(kind, each);
+            String refusal = connection.ask(kind, each);
             assertFalse(refusal.contains("NullPointer"), refusal);
           }
         }
       }
     }
-    stillWhole(dir);
+    assertDataIntact(dir);
   }
 
   private static BlockToken token(long chunk) {
@@ -173,7 +170,7 @@ class HostileWireTest {
   }
 
   @Test
-  void tokensThatAreForgedOrForSomethingElseAreRefused(@TempDir Path dir) throws IOException {
+  void forgedOrMismatchedTokensAreRefused(@TempDir Path dir) throws IOException {
     try (AshlarFileSystem files = connect();
         RpcClient masters = new RpcClient("test", Role.MASTER);
         RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER)) {
@@ -249,11 +246,11 @@ class HostileWireTest {
       assertEquals(ErrorCode.BAD_TOKEN, readOnly.code());
       servers.call(address, new ChunkRequest.ReadBlock(block, disk, good, 0, 100), LIMIT).close();
     }
-    stillWhole(dir);
+    assertDataIntact(dir);
   }
 
   @Test
-  void aWrongRoleAndAnUnknownVersionAreToldSo() throws IOException {
+  void wrongRoleAndUnknownVersionGetClearErrors() throws IOException {
     String server = servers().getFirst();
     try (RpcClient client = new RpcClient("test", Role.MASTER)) {
       AshlarException e =
@@ -262,13 +259,13 @@ class HostileWireTest {
               () -> client.call(server, new MasterRequest.GetStatus(), LIMIT).close());
       assertTrue(e.getMessage().contains(server), e.getMessage());
     }
-    String refusal = Stranger.shout(server, Stranger.greeting(99, Role.CHUNK_SERVER));
+    String refusal = Stranger.sendRaw(server, Stranger.greeting(99, Role.CHUNK_SERVER));
     assertTrue(refusal.contains("version"), "the refusal says why");
   }
 
   /**
-   * Strangers who know names and ids and have tokens may change and break what they will, so this
-   * comes last. Nobody meets a bug over it.
+   * Requests with valid ids and tokens may destroy data, so this test runs last. None may cause an
+   * internal error.
    */
   @Test
   @Order(Integer.MAX_VALUE)
@@ -281,14 +278,14 @@ class HostileWireTest {
       }
       for (Insider insider : insiders) {
         for (String server : servers) {
-          try (Stranger stranger = new Stranger(server, Role.CHUNK_SERVER)) {
+          try (Stranger connection = new Stranger(server, Role.CHUNK_SERVER)) {
             for (Message request : insider.toServer(server)) {
-              ask(stranger, request);
+              sendIntactAndMutated(connection, request);
             }
           }
         }
         for (Message request : insider.toMaster()) {
-          ask(master, request);
+          sendIntactAndMutated(master, request);
         }
       }
     }

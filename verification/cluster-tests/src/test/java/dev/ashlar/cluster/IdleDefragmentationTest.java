@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A gateway defragments what its clients have only read, and stays out of everybody's way. */
+/** A gateway defragments volumes that its clients have only read, and yields to any writer. */
 @Tag("extended")
 class IdleDefragmentationTest {
   private static final long MEMORY = 32 << 20;
@@ -39,7 +39,7 @@ class IdleDefragmentationTest {
   private final byte[] model = new byte[SIZE];
   private final VolumeHost gateway = new VolumeHost(volumes(), MEMORY, true);
 
-  private record Aged(VolumeName name, long inode, long logBytes) {
+  private record FragmentedVolume(VolumeName name, long inode, long logBytes) {
     long growth() throws AshlarException {
       return fs.getattr(inode).size() - logBytes;
     }
@@ -68,7 +68,7 @@ class IdleDefragmentationTest {
     return new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
   }
 
-  private Aged age(String volumeName) throws IOException {
+  private FragmentedVolume createFragmented(String volumeName) throws IOException {
     VolumeName name = VolumeName.parse(volumeName);
     new SplittableRandom(1).nextBytes(model);
     volumes().create(name, SIZE, "");
@@ -79,10 +79,10 @@ class IdleDefragmentationTest {
       }
     }
     long inode = fs.resolve("/.volumes/" + volumeName).attr().inode();
-    return new Aged(name, inode, fs.getattr(inode).size());
+    return new FragmentedVolume(name, inode, fs.getattr(inode).size());
   }
 
-  private void scan(Aged volume, boolean readOnly) throws AshlarException {
+  private void scan(FragmentedVolume volume, boolean readOnly) throws AshlarException {
     try (VolumeConnection reader = gateway.connect(volume.name, readOnly, "reader")) {
       assertHoldsModel(reader.device());
     }
@@ -94,21 +94,22 @@ class IdleDefragmentationTest {
     assertArrayEquals(model, read);
   }
 
-  private static void awaitStart(Aged volume) {
+  private static void awaitStart(FragmentedVolume volume) {
     Await.until(
         "defragmentation begins",
         VolumeRig.LIMIT,
         () -> fs.leaseHolder(volume.inode).isPresent() || volume.growth() > 0);
   }
 
-  private static void awaitRewritten(Aged volume) {
+  private static void awaitRewritten(FragmentedVolume volume) {
     Await.until("the volume is rewritten", VolumeRig.LIMIT, () -> volume.growth() > SIZE);
   }
 
   @Test
-  void aWriterOnAnyGatewayInterruptsIt() throws IOException {
+  void writerOnAnyGatewayInterruptsDefragmentation() throws IOException {
     for (VolumeHost host : List.of(gateway, new VolumeHost(volumes(), MEMORY, true))) {
-      Aged volume = age(host.equals(gateway) ? "same-gateway" : "other-gateway");
+      FragmentedVolume volume =
+          createFragmented(host.equals(gateway) ? "same-gateway" : "other-gateway");
       scan(volume, false);
       awaitStart(volume);
       try (VolumeConnection writer = host.connect(volume.name, false, "writer")) {
@@ -124,22 +125,26 @@ class IdleDefragmentationTest {
 
   @Test
   void stoppingReleasesTheLease() throws IOException {
-    Aged volume = age("stopped");
+    FragmentedVolume volume = createFragmented("stopped");
     scan(volume, false);
     awaitStart(volume);
     gateway.stopBackgroundWork();
-    // The masters' cleaner may take a turn now. A lease that the gateway kept would never end.
+    // The background cleaner may hold the lease briefly. A lease that the gateway leaked would
+    // never expire.
     Await.until("the lease is free", VolumeRig.LIMIT, () -> fs.leaseHolder(volume.inode).isEmpty());
     scan(volume, false);
   }
 
-  /** Volumes take turns in the order of their reads, so the others have had theirs at the end. */
+  /**
+   * Volumes are defragmented in the order of their reads, so once the last is done, the others were
+   * considered.
+   */
   @Test
   void onlyAVolumeThatMayBeWrittenAndHasNoWriterIsRewritten() throws IOException {
-    Aged readOnly = age("read-only");
-    Aged removed = age("removed");
-    Aged attached = age("attached");
-    Aged idle = age("idle");
+    FragmentedVolume readOnly = createFragmented("read-only");
+    FragmentedVolume removed = createFragmented("removed");
+    FragmentedVolume attached = createFragmented("attached");
+    FragmentedVolume idle = createFragmented("idle");
     try (AttachedVolume writer = volumes().attach(attached.name, () -> MEMORY)) {
       scan(readOnly, true);
       scan(removed, false);

@@ -79,7 +79,7 @@ final class InProcessCluster implements AutoCloseable {
     admin = credentials("admin", IdentityRole.ADMIN);
   }
 
-  /** Leaves out the busy workload, for a test whose subject is emptiness. Call it first. */
+  /** Omits the busy workload, for tests that need an empty cluster. Call it before starting. */
   InProcessCluster empty() {
     busy = false;
     return this;
@@ -97,7 +97,10 @@ final class InProcessCluster implements AutoCloseable {
     return directory;
   }
 
-  /** Loads them anew, as a restarted process does. Null unless the cluster is secure. */
+  /**
+   * Reloads the credentials, as a restarted process does. Returns null unless the cluster is
+   * secure.
+   */
   Credentials credentials(String name, IdentityRole role) throws IOException {
     if (ca == null) {
       return null;
@@ -117,7 +120,10 @@ final class InProcessCluster implements AutoCloseable {
     return servers.get(number).advertised();
   }
 
-  /** Makes masters that start later count a silent server as absent only after this time. */
+  /**
+   * Sets how long a server may be silent before it is suspected. Applies to masters that start
+   * later.
+   */
   void suspectAfter(Duration silence) {
     timing = with(timing, "suspectAfter", silence);
   }
@@ -243,7 +249,10 @@ final class InProcessCluster implements AutoCloseable {
     return peers.stream().map(MasterConfig.Peer::clientAddress).toList();
   }
 
-  /** Always a list, so that clients do not try the neighbouring ports of other tests. */
+  /**
+   * Always returns a list, because a client with one address also probes the next ports, which
+   * other tests use.
+   */
   String address() {
     return String.join(",", addresses()) + (peers.size() == 1 ? "," + addresses().getFirst() : "");
   }

@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * A client with a session, a file that it may write, and tokens, whose requests are random but for
- * the names, ids and tokens in them: so they get past the doors.
+ * Generates random requests with a valid session, file, names, ids and tokens, so that they pass
+ * the access checks.
  */
 final class Insider {
   private static final long ROOT = 1;
@@ -35,13 +35,13 @@ final class Insider {
     this.master = master;
     random = new Random(seed);
     client = random.nextLong() | 1;
-    Message _ = tell(new Command.OpenSession("insider"));
-    file = (MasterReply.Opened) tell(new Command.Stage(ROOT, 0644, 0, 0, "", 1, new long[0]));
+    Message _ = execute(new Command.OpenSession("insider"));
+    file = (MasterReply.Opened) execute(new Command.Stage(ROOT, 0644, 0, 0, "", 1, new long[0]));
     chunk = file.chunks().getFirst();
     readAll = ((MasterReply.TokenReply) ask(new MasterRequest.GetToken())).token();
   }
 
-  /** A request of each kind, and each command in its session, in any order. */
+  /** Returns one master request of each type and one command of each type, in random order. */
   List<Message> toMaster() {
     RandomRecords records =
         new RandomRecords(
@@ -68,7 +68,7 @@ final class Insider {
     return requests;
   }
 
-  /** Some of each kind, for the block that is this server's to keep. */
+  /** Returns ten requests of each type for the block that belongs on this server. */
   List<Message> toServer(String address) {
     int index = 0;
     while (!chunk.blocks().get(index).server().equals(address)) {
@@ -95,7 +95,7 @@ final class Insider {
     return new MasterRequest.Submit(client, ++seq, 0, command);
   }
 
-  private Message tell(Command command) throws IOException {
+  private Message execute(Command command) throws IOException {
     return ask(submit(command));
   }
 

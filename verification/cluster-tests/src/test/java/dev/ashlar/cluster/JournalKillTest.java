@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** kill -9 of a journaling writer together with m of its m+1 replicas. */
+/** Kills a journaling writer, together with all but one of the journal's replicas. */
 @Tag("extended")
 class JournalKillTest {
   private static final int PAGE = 4096;

@@ -117,7 +117,10 @@ class JournalTest {
     fs.force(file);
   }
 
-  /** Syncs until an fsync has sent nothing but its record to the two replicas. */
+  /**
+   * Repeats the sync until an fsync uses only the journal, sending one record to each of the two
+   * replicas.
+   */
   private ReplicaRequest.AppendJournal journal(Sync sync) throws IOException {
     for (int i = 0; i < 300; i++) {
       sent.clear();
@@ -192,7 +195,7 @@ class JournalTest {
   }
 
   @Test
-  void writerOfADeletedFileGetsNoAcknowledgement() throws IOException {
+  void fsyncOfADeletedFileFails() throws IOException {
     journal();
     other.unlink(Attr.ROOT, name);
     assertEquals(
@@ -313,7 +316,7 @@ class JournalTest {
   }
 
   @Test
-  void lossOfAllReplicasIsNamedAndCanBeAccepted() throws IOException {
+  void lossOfAllReplicasIsReportedAndCanBeSalvaged() throws IOException {
     int journaled = journal().record();
     fs.append(file, ByteBuffer.allocate(10)); // an unsynced write keeps the writer from committing
     assertEquals(

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Processes are killed at random moments while clients change everything; afterwards every answer
- * that was given must still be true (P1, P2, P4).
+ * Kills random processes while clients change files. Every acknowledged operation must survive (P1,
+ * P2 and P4 in CONSISTENCY.md).
  */
 @Tag("extended")
 class KillStormTest {
@@ -29,14 +29,14 @@ class KillStormTest {
   private static final int SERVERS = 6;
   private static final int TOLERATED = 2;
   private static final int WORKERS = 4;
-  private static final long ANSWERS_BETWEEN_KILLS = 30;
+  private static final long OPERATIONS_BETWEEN_KILLS = 30;
 
   @Test
   void aShortStormLosesNothing() throws Exception {
     storm(3);
   }
 
-  /** {@code -Dashlar.rounds=N} for longer. */
+  /** Set the number of rounds with {@code -Dashlar.rounds=N}. */
   @Test
   @Tag("slow")
   void aLongStormLosesNothing() throws Exception {
@@ -52,12 +52,12 @@ class KillStormTest {
             Executors.newFixedThreadPool(
                 WORKERS, Thread.ofPlatform().name("storm-", 0).factory())) {
       AtomicBoolean stop = new AtomicBoolean();
-      AtomicLong answered = new AtomicLong();
+      AtomicLong completed = new AtomicLong();
       List<StormWorker> workers = new ArrayList<>();
       List<Future<?>> running = new ArrayList<>();
       for (int w = 0; w < WORKERS; w++) {
         StormWorker worker =
-            new StormWorker(cluster.address(), "/w" + w, random.nextLong(), answered);
+            new StormWorker(cluster.address(), "/w" + w, random.nextLong(), completed);
         workers.add(worker);
         running.add(
             threads.submit(() -> {
@@ -70,9 +70,9 @@ class KillStormTest {
       try {
         for (int round = 0; round < rounds; round++) {
           killSome(cluster, random, round);
-          awaitProgress(answered, running);
+          awaitProgress(completed, running);
           cluster.up();
-          awaitProgress(answered, running);
+          awaitProgress(completed, running);
         }
       } catch (Throwable t) {
         t.addSuppressed(new AssertionError(cluster.logs()));
@@ -91,24 +91,24 @@ class KillStormTest {
           "KillStormTest: "
               + rounds
               + " rounds, "
-              + answered
-              + " answers, "
+              + completed
+              + " operations, "
               + workers.stream().mapToLong(StormWorker::unknown).sum()
               + " unknown outcomes");
       workers.forEach(StormWorker::close);
-      mustBecomeClean(cluster);
+      awaitClean(cluster);
     }
   }
 
   /**
-   * Nothing wrong, and every byte that was dropped given back. A write that was on its way for
-   * longer than its file lived is found when its disk next reports, every five minutes.
+   * Waits until fsck is clean and all garbage is collected. A write that arrived after its file was
+   * deleted is found only by the disk's next block report, which takes up to five minutes.
    */
-  private static void mustBecomeClean(LocalCluster cluster) {
+  private static void awaitClean(LocalCluster cluster) {
     AtomicReference<String> last = new AtomicReference<>("");
     try {
       Await.until(
-          "what was dropped is collected and fsck is clean",
+          "garbage is collected and fsck is clean",
           Duration.ofMinutes(6),
           () -> {
             Shell.Result fsck = cluster.run("fsck", "--verify");
@@ -121,7 +121,7 @@ class KillStormTest {
     }
   }
 
-  /** Up to as many servers as the policy tolerates, or the minority of the masters, or both. */
+  /** Kills one master, or up to as many servers as the policy tolerates, or both. */
   private static void killSome(LocalCluster cluster, Random random, int round) {
     List<String> victims = new ArrayList<>();
     if (random.nextBoolean()) {
@@ -136,28 +136,28 @@ class KillStormTest {
     victims.forEach(cluster::kill);
   }
 
-  private static void awaitProgress(AtomicLong answered, List<Future<?>> running)
+  private static void awaitProgress(AtomicLong completed, List<Future<?>> running)
       throws IOException, InterruptedException, ExecutionException {
-    long goal = answered.get() + ANSWERS_BETWEEN_KILLS;
+    long goal = completed.get() + OPERATIONS_BETWEEN_KILLS;
     Await.until(
-        "clients get on",
+        "clients make progress",
         Duration.ofSeconds(90),
         () -> {
           for (Future<?> worker : running) {
-            failed(worker);
+            rethrowFailure(worker);
           }
-          return answered.get() >= goal;
+          return completed.get() >= goal;
         });
   }
 
-  private static void failed(Future<?> worker) throws InterruptedException {
+  private static void rethrowFailure(Future<?> worker) throws InterruptedException {
     try {
       if (worker.isDone()) {
         worker.get(1, TimeUnit.SECONDS);
         throw new AssertionError("A worker stopped by itself");
       }
     } catch (ExecutionException e) {
-      throw new AssertionError("A client saw what may not be: " + e.getCause(), e.getCause());
+      throw new AssertionError("A client saw an inconsistency: " + e.getCause(), e.getCause());
     } catch (TimeoutException e) {
       throw new AssertionError("Done but without a result", e);
     }

@@ -28,7 +28,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clones, truncations and relocations of files with far more extents than one entry handles. */
+/**
+ * Clones, truncations and relocations of files with far more extents than one Raft entry can
+ * change.
+ */
 @Tag("extended")
 class LargeChangesTest {
   private static final int UNIT = 64;
@@ -82,7 +85,7 @@ class LargeChangesTest {
   }
 
   @Test
-  void truncationLetsOthersWorkAndSurvivesItsLeader() throws Exception {
+  void truncationDoesNotBlockOtherCommandsAndSurvivesFailover() throws Exception {
     try (ExecutorService thread = Executors.newSingleThreadExecutor();
         FileReader before = fs.reader(inode)) {
       Future<Attr> truncated = thread.submit(() -> posix.truncate(inode, UNIT));

@@ -21,20 +21,20 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A cluster of separate processes in a directory of its own, started and stopped by the program's
- * own commands; and what can be done to it.
+ * A cluster of separate processes in a temporary directory, run with {@code ashlar up} and {@code
+ * down}. Tests can kill, pause and inspect its processes.
  */
 final class LocalCluster implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofSeconds(90);
   private static final int PORTS = 40;
 
-  /** First ports of clusters of this process, which tests start side by side. */
+  /** The base ports that this JVM has handed out, because tests start clusters in parallel. */
   private static final Set<Integer> TAKEN = ConcurrentHashMap.newKeySet();
 
-  /** Port of the first master for the others, after the cluster's. */
+  /** The offset of the first master's Raft port from the base port. */
   private static final int FIRST_RAFT = 5;
 
-  /** Port of the first chunk server, after the cluster's. */
+  /** The offset of the first chunk server's port from the base port. */
   private static final int FIRST_SERVER = 10;
 
   private final Path dir;
@@ -57,14 +57,14 @@ final class LocalCluster implements AutoCloseable {
     return start(List.of("--busy"), masters, servers, policy, more);
   }
 
-  /** Starts a cluster that is not busy, for a test whose subject is emptiness. */
+  /** Starts a cluster without the busy workload, for tests that need it empty. */
   static LocalCluster startEmpty(int masters, int servers, String policy, String... more)
       throws IOException {
     return start(List.of(), masters, servers, policy, more);
   }
 
   private static LocalCluster start(
-      List<String> firstTime, int masters, int servers, String policy, String... more)
+      List<String> firstStartFlags, int masters, int servers, String policy, String... more)
       throws IOException {
     List<String> settings =
         new ArrayList<>(
@@ -73,7 +73,7 @@ final class LocalCluster implements AutoCloseable {
     LocalCluster cluster =
         new LocalCluster(Files.createTempDirectory("ashlar-cluster"), freePorts(), settings);
     try {
-      cluster.up(firstTime);
+      cluster.up(firstStartFlags);
     } catch (Throwable t) {
       t.addSuppressed(new AssertionError(cluster.logs()));
       cluster.close();
@@ -82,21 +82,21 @@ final class LocalCluster implements AutoCloseable {
     return cluster;
   }
 
-  /** Starts what does not run. */
+  /** Starts all processes that are not running. */
   void up() {
     up(List.of());
   }
 
   /**
-   * Starts what does not run.
+   * Starts all processes that are not running.
    *
-   * @param more flags that hold for what is started, and for later
+   * @param more flags for these processes, which also apply to later starts
    */
   void up(List<String> more) {
     tryUp(more).mustSucceed();
   }
 
-  /** As {@link #up}, for a cluster of which something may refuse to start. */
+  /** Like {@link #up}, but returns the result instead of failing if a process does not start. */
   Shell.Result tryUp(List<String> more) {
     List<String> command =
         new ArrayList<>(
@@ -128,21 +128,21 @@ final class LocalCluster implements AutoCloseable {
     return text.toString();
   }
 
-  /** Where the masters speak to each other. */
+  /** The masters' Raft addresses. */
   List<String> raftAddresses() {
     return IntStream.range(0, Integer.parseInt(settings.get(1)))
         .mapToObj(i -> "127.0.0.1:" + (port + FIRST_RAFT + i))
         .toList();
   }
 
-  /** A command against this cluster. */
+  /** Runs a command against this cluster. */
   Shell.Result run(String... arguments) {
     List<String> command = new ArrayList<>(List.of(arguments));
     command.addAll(1, List.of("--cluster", address()));
     return Shell.quickly(Duration.ofMinutes(3), command.toArray(String[]::new));
   }
 
-  /** Name of the master that leads; waits for one, since there may be none for a moment. */
+  /** Waits for a leader, and returns its name. */
   String leader() {
     List<String> found = new ArrayList<>();
     Await.until(
@@ -183,7 +183,9 @@ final class LocalCluster implements AutoCloseable {
         });
   }
 
-  /** Names of all that was started; beside their files are hidden ones, which say when. */
+  /**
+   * The names of all processes that were started. Skips the hidden files, which hold start times.
+   */
   private List<String> started() throws IOException {
     Path pids = dir.resolve("pids");
     if (!Files.exists(pids)) {
@@ -206,7 +208,7 @@ final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /** SIGKILL, and waits until the process is gone. */
+  /** Sends SIGKILL, and waits until the process is gone. */
   void kill(String name) {
     ProcessHandle process =
         ProcessHandle.of(pid(name)).orElseThrow(() -> new AssertionError(name + " does not run"));
@@ -214,7 +216,7 @@ final class LocalCluster implements AutoCloseable {
     Await.until(name + " is gone", Duration.ofSeconds(10), () -> !process.isAlive());
   }
 
-  /** False, too, if it never started, and so has no pid file. */
+  /** Whether the process is alive. One that never started has no pid file. */
   boolean runs(String name) {
     return Files.exists(dir.resolve("pids").resolve(name))
         && ProcessHandle.of(pid(name)).map(ProcessHandle::isAlive).orElse(false);
@@ -235,13 +237,13 @@ final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /** No process logged what it calls a bug, nor ended. */
+  /** Asserts that no process has logged an internal error or exited. */
   void mustHaveMetNoBug() throws IOException {
     try (Stream<Path> logs = Files.list(dir.resolve("logs"))) {
       for (Path log : logs.sorted().toList()) {
         ErrorLogScanner.firstError(log)
             .ifPresent(bug -> {
-              throw new AssertionError(log.getFileName() + " has a bug:\n" + bug);
+              throw new AssertionError(log.getFileName() + " has an internal error:\n" + bug);
             });
       }
     }
@@ -252,7 +254,7 @@ final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /** Last lines of every log, for a failure's message. */
+  /** The last lines of every log, for failure messages. */
   String logs() {
     StringBuilder text = new StringBuilder();
     try (Stream<Path> logs = Files.list(dir.resolve("logs"))) {
@@ -277,7 +279,7 @@ final class LocalCluster implements AutoCloseable {
     deleteTree(dir);
   }
 
-  /** A base port with room behind it, below the range the kernel hands out by itself. */
+  /** Returns the first port of a free range below the kernel's ephemeral ports. */
   static int freePorts() throws IOException {
     Random random = new Random();
     for (int attempt = 0; attempt < 100; attempt++) {

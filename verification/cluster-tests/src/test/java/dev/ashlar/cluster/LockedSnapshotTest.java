@@ -86,7 +86,7 @@ class LockedSnapshotTest {
   }
 
   @Test
-  void lockOfADirectorySnapshotIsListedAndEnds() throws Exception {
+  void lockOfADirectorySnapshotIsListedAndExpires() throws Exception {
     Snapshots snapshots = fs.snapshots();
     long directory = fs.mkdirs("/ends", 0755).inode();
     assertEquals(
@@ -140,7 +140,7 @@ class LockedSnapshotTest {
   }
 
   @Test
-  void limitedCredentialsGetAShorterTermAndARefusalLeavesNoSnapshot() throws Exception {
+  void limitedCredentialsHaveAShorterMaxLockAndARefusalLeavesNoSnapshot() throws Exception {
     VolumeName volume = createVolume("tenant");
     VolumeName snapshot = new VolumeName("tenant", "s");
     PeerIdentity limited = PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume("tenant");

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Servers and disks go, the files stay (P1, P6). rs-3-2 on six servers: any two may be gone. */
+/**
+ * Files survive the loss of servers and disks (P1 and P6 in CONSISTENCY.md). The cluster uses
+ * rs-3-2 on six servers, so any two may fail.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("extended")
 class LossTest {
@@ -46,9 +49,9 @@ class LossTest {
   @Test
   void anyToleratedNumberOfKilledServersLeavesAllReadableAndWritable(@TempDir Path dir)
       throws IOException {
-    List<Integer> killed = someServers(TOLERATED);
+    List<Integer> killed = randomServers(TOLERATED);
     killed.forEach(s -> cluster.kill("server-" + s));
-    readsBackIdentical(dir.resolve("degraded"));
+    assertReadsBack(dir.resolve("degraded"));
     cluster.run("put", "-r", corpus.root().toString(), "/written-degraded").mustSucceed();
     cluster.up();
     cluster.awaitHealthy();
@@ -58,24 +61,23 @@ class LossTest {
   }
 
   /**
-   * What {@code wait-healthy} says right after a kill is true: the full tolerance is there again.
+   * Once {@code wait-healthy} succeeds after a kill, the cluster must tolerate two more failures.
    */
   @Test
-  void healthyAfterAKillMeansThatAsManyMoreMayGo(@TempDir Path dir) throws IOException {
-    List<Integer> killed = someServers(1 + TOLERATED);
+  void healthyAfterAKillMeansFullToleranceIsRestored(@TempDir Path dir) throws IOException {
+    List<Integer> killed = randomServers(1 + TOLERATED);
     cluster.kill("server-" + killed.getFirst());
     cluster.awaitHealthy();
     killed.subList(1, killed.size()).forEach(s -> cluster.kill("server-" + s));
-    readsBackIdentical(dir.resolve("minimal"));
+    assertReadsBack(dir.resolve("minimal"));
     cluster.up();
     cluster.awaitHealthy();
     cluster.mustBeClean();
   }
 
   @Test
-  void aDestroyedDiskOfARunningServerIsRebuiltWithoutACommand(@TempDir Path dir)
-      throws IOException {
-    int victim = someServers(1).getFirst();
+  void destroyedDiskOfARunningServerIsRebuiltAutomatically(@TempDir Path dir) throws IOException {
+    int victim = randomServers(1).getFirst();
     LocalCluster.deleteTree(cluster.disk(victim));
     Await.until(
         "the loss is noticed",
@@ -83,7 +85,7 @@ class LossTest {
         () -> cluster.run("status", "--json").out().contains("\"failed\""));
     cluster.awaitHealthy();
     cluster.mustBeClean();
-    readsBackIdentical(dir.resolve("after"));
+    assertReadsBack(dir.resolve("after"));
     cluster.kill("server-" + victim);
     cluster.up();
     cluster.awaitHealthy();
@@ -91,32 +93,33 @@ class LossTest {
 
   @Test
   void aDiskDestroyedWhileItsServerIsDownIsRebuilt(@TempDir Path dir) throws IOException {
-    int victim = someServers(1).getFirst();
+    int victim = randomServers(1).getFirst();
     cluster.kill("server-" + victim);
     LocalCluster.deleteTree(cluster.disk(victim));
     cluster.up();
     cluster.awaitHealthy();
     cluster.mustBeClean();
-    readsBackIdentical(dir.resolve("after"));
+    assertReadsBack(dir.resolve("after"));
   }
 
-  /** By another, at the same address, which has its vote and everything that was decided. */
+  /** The replacement has the same address, gets the whole log, and counts towards the quorum. */
   @Test
   void aMasterWhoseDirectoryIsGoneIsReplaced(@TempDir Path dir) throws IOException {
     String lost = cluster.leader();
     cluster.kill(lost);
     LocalCluster.deleteTree(cluster.dir().resolve("masters").resolve(lost));
     cluster.up();
-    cluster.kill(lost.equals("master-1") ? "master-2" : "master-1"); // now the new one is needed
-    readsBackIdentical(dir.resolve("after"));
+    cluster.kill(
+        lost.equals("master-1") ? "master-2" : "master-1"); // the quorum now needs the new one
+    assertReadsBack(dir.resolve("after"));
     cluster.run("mkdir", "/after-" + lost).mustSucceed();
     cluster.up();
   }
 
-  /** What is left is within the tolerance: people need it, whatever is wrong with the one. */
+  /** The other servers suffice to serve all data, so {@code up} must start them anyway. */
   @Test
-  void aServerThatCannotStartKeepsNoOtherFromRunning(@TempDir Path dir) throws IOException {
-    int victim = someServers(1).getFirst();
+  void serverThatCannotStartDoesNotBlockTheOthers(@TempDir Path dir) throws IOException {
+    int victim = randomServers(1).getFirst();
     Path identity = cluster.disk(victim).resolve("disk.identity");
     cluster.down();
     byte[] good = Files.readAllBytes(identity);
@@ -124,17 +127,18 @@ class LossTest {
     Shell.Result up = cluster.tryUp(List.of());
     assertEquals(1, up.exit(), up.out());
     assertTrue(up.err().contains("server-" + victim), up.err());
-    readsBackIdentical(dir.resolve("without"));
+    assertReadsBack(dir.resolve("without"));
     Files.write(identity, good);
     cluster.up();
     cluster.awaitHealthy();
   }
 
   /**
-   * Ctrl-C ends all of a pipeline, and to put the end of its source looks like that of the content.
+   * A signal kills the whole pipeline, and {@code put} must not mistake the death of its source for
+   * end of file.
    */
   @Test
-  void aPutWhoseSourceEndsByASignalReplacesNothing(@TempDir Path dir) throws Exception {
+  void putFromAKilledPipelineKeepsTheOldFile(@TempDir Path dir) throws Exception {
     byte[] content = new byte[4_000_000];
     random.nextBytes(content);
     Path source = Files.write(dir.resolve("source"), content);
@@ -160,7 +164,7 @@ class LossTest {
     }
   }
 
-  private List<Integer> someServers(int count) {
+  private List<Integer> randomServers(int count) {
     List<Integer> all = new ArrayList<>();
     for (int s = 1; s <= SERVERS; s++) {
       all.add(s);
@@ -170,7 +174,7 @@ class LossTest {
     return all.subList(0, count);
   }
 
-  private void readsBackIdentical(Path to) throws IOException {
+  private void assertReadsBack(Path to) throws IOException {
     cluster.run("get", "-r", "/corpus", to.toString()).mustSucceed();
     corpus.mustEqual(to);
   }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The leader's work for idle clients while another one makes changes. */
+/** Measures the leader's work for many idle watchers while another client makes changes. */
 @Tag("extended")
 class ManyWatchersTest {
   private static final int CLIENTS = 500;
@@ -99,7 +99,10 @@ class ManyWatchersTest {
     return clients;
   }
 
-  /** Returns how many events each client got, up to a final change of the shared file. */
+  /**
+   * Makes many changes and then changes the shared file. Returns the distinct counts of events that
+   * the clients got.
+   */
   private List<Integer> changeAndCount(String name, Watch watch) throws Exception {
     long busy = fs.mkdirs("/" + name, 0755).inode();
     List<ChangeWatcher> watchers = new ArrayList<>();
@@ -136,7 +139,7 @@ class ManyWatchersTest {
   }
 
   @Test
-  void mountsHearOnlyOfTheirOpenFiles() throws Exception {
+  void mountsGetEventsOnlyForTheirOpenFiles() throws Exception {
     assertEquals(
         List.of(1),
         changeAndCount(
@@ -160,7 +163,7 @@ class ManyWatchersTest {
   void changeOfAFileOpenedAfterTheLastRequestIsReported() throws IOException {
     PosixFileSystem client = connect(1).getFirst();
     ChangeWatcher watcher = client.watchOpenFiles(Attr.ROOT);
-    // The change precedes the request that does not list the file yet.
+    // The file changes before a poll that does not yet list it as open.
     fs.truncate(shared, 0);
     assertEquals(List.of(), watcher.poll(Duration.ZERO));
     client.open(shared, OpenMode.READ);

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What concurrent clients saw of a few names, while leaders are killed and stopped, must have one
- * explanation (P4). A file is known by its mode bits.
+ * Checks that concurrent operations on a few names are linearizable while leaders are killed and
+ * paused (P4 in CONSISTENCY.md). Files are identified by their mode bits.
  */
 @Tag("extended")
 class MetadataHistoryTest {
@@ -49,15 +49,15 @@ class MetadataHistoryTest {
         List<Future<?>> running = new ArrayList<>();
         for (int c = 0; c < CLIENTS; c++) {
           int client = c;
-          Random mine = new Random(random.nextLong());
+          Random clientRandom = new Random(random.nextLong());
           running.add(
               threads.submit(() -> {
                 for (int i = 0; i < OPERATIONS_EACH; i++) {
-                  history.once(client, clients.get(client), mine);
+                  history.once(client, clients.get(client), clientRandom);
                 }
               }));
         }
-        disturb(cluster, clients.getFirst(), d);
+        injectFault(cluster, clients.getFirst(), d);
         for (Future<?> client : running) {
           client.get(120, TimeUnit.SECONDS);
         }
@@ -68,8 +68,10 @@ class MetadataHistoryTest {
     }
   }
 
-  /** Kills the leader, or stops it for as long as it takes the others to elect another. */
-  private static void disturb(LocalCluster cluster, AshlarFileSystem client, int round)
+  /**
+   * Depending on the round, kills the leader, pauses it until another is elected, or does nothing.
+   */
+  private static void injectFault(LocalCluster cluster, AshlarFileSystem client, int round)
       throws AshlarException {
     String leader = client.admin().status().leader();
     if (round % 3 == 0) {

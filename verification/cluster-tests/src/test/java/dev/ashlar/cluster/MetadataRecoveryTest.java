@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Masters whose state is older than the disks: by mistake, or restored from a backup. */
+/**
+ * Starts masters whose metadata is older than the disks, either by mistake or after restoring a
+ * backup.
+ */
 @Tag("extended")
 final class MetadataRecoveryTest {
   @TempDir Path dir;
@@ -72,7 +75,7 @@ final class MetadataRecoveryTest {
         assertReadOnly(fs);
         expect(fs, "kept");
         InProcessCluster.await(
-            "a current count of whole chunks",
+            "a current count of fully redundant chunks",
             () -> {
               var counts = fs.admin().status().redundancy();
               return counts.whole() > 0 && counts.whole() == counts.chunks();
@@ -90,7 +93,7 @@ final class MetadataRecoveryTest {
   @Test
   void backupSurvivesTheLossOfAllMasters() throws Exception {
     String backup = dir + "/backup";
-    // Empty, because the test counts all blocks on the disks.
+    // The cluster starts empty, because the test counts all blocks on the disks.
     try (InProcessCluster cluster = new InProcessCluster(dir, 3, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
@@ -138,7 +141,7 @@ final class MetadataRecoveryTest {
   @Test
   void blocksMovedAfterTheBackupAreFoundAgain() throws Exception {
     Path backup = dir.resolve("backup");
-    // Empty, because three disks must have no block.
+    // The cluster starts empty, because three disks must have no blocks.
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 6).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();

@@ -376,7 +376,7 @@ class MutableFilesTest {
   }
 
   @Test
-  void idleHandlesGiveUpTheirBuffers() throws IOException {
+  void idleHandlesReleaseTheirBuffers() throws IOException {
     byte[] content = bytes(3 * MIB);
     List<FileHandle> handles = new ArrayList<>();
     for (int i = 0; i < 7; i++) {
@@ -431,7 +431,7 @@ class MutableFilesTest {
   }
 
   @Test
-  void compactionMergesExtentsFreesDeadBytesAndLosesToAWrite() throws IOException {
+  void compactionMergesExtentsFreesDeadBytesAndKeepsAConcurrentWrite() throws IOException {
     byte[] model = bytes(MIB);
     FileHandle handle = create("f", "", model);
     for (int i = 0; i < 50; i++) {
@@ -490,7 +490,7 @@ class MutableFilesTest {
     assertArrayEquals(model, committed(handle.inode()));
   }
 
-  /** The writer's ranges are in memory, uploaded, committed, holes, and past the end. */
+  /** The reads cover buffered, uploaded and committed data, holes, and offsets past the end. */
   @ParameterizedTest
   @ValueSource(strings = {"", "UNSUPPORTED_VERSION", "UNAVAILABLE"})
   void scatteredRangesAreReadInBatches(String firstBatchFails) throws IOException {
@@ -572,7 +572,7 @@ class MutableFilesTest {
   }
 
   @Test
-  void compactionOfDivergedClonesComesToRest() throws IOException {
+  void compactionOfDivergedClonesTerminates() throws IOException {
     byte[] before = bytes(MIB);
     byte[] model = before.clone();
     FileHandle handle = create("f", "", model);

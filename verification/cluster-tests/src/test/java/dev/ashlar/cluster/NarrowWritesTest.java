@@ -42,7 +42,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Three servers under rs-2-1, of which one stops: no group of the policy can take a write. */
+/**
+ * Writes continue with a narrower code when too few servers are up for the policy, such as two of
+ * three for rs-2-1.
+ */
 @Tag("extended")
 class NarrowWritesTest {
   private static final int MIB = 1 << 20;
@@ -74,7 +77,7 @@ class NarrowWritesTest {
   @Test
   void everyKindOfWriterContinuesAndIsReencodedLater() throws Exception {
     Map<String, byte[]> files = new TreeMap<>();
-    // Empty, because health must describe narrow data alone.
+    // The cluster starts empty, so that health reports only this test's narrow data.
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect();
         ExecutorService threads = Executors.newCachedThreadPool()) {
@@ -101,8 +104,9 @@ class NarrowWritesTest {
           OpenFile file = posix.create(Attr.ROOT, "shared", 0644, new Owner(0, 0), true)) {
         file.write(0, ByteBuffer.wrap(files.get("shared")));
       }
-      InProcessCluster.await("the silence to be noticed", () -> codes(fs).contains("SERVER_DOWN"));
-      assertEquals(List.of("DATA_NARROW", "SERVER_DOWN", "WRITES_NARROW"), codes(fs));
+      InProcessCluster.await(
+          "the stopped server to be reported", () -> healthCodes(fs).contains("SERVER_DOWN"));
+      assertEquals(List.of("DATA_NARROW", "SERVER_DOWN", "WRITES_NARROW"), healthCodes(fs));
       assertEquals(1, fs.admin().health().tolerance().disks());
       assertTrue(fs.statfs().usableFreeBytes() > 0);
       Compactor compactor = new Compactor(fs, Duration.ZERO);
@@ -113,11 +117,11 @@ class NarrowWritesTest {
       for (Map.Entry<String, byte[]> file : files.entrySet()) {
         FixtureFiles.expect(fs, file.getKey(), file.getValue());
       }
-      InProcessCluster.await("the end of narrow data", () -> codes(fs).isEmpty());
+      InProcessCluster.await("all narrow data to be re-encoded", () -> healthCodes(fs).isEmpty());
     }
   }
 
-  /** The leader would notice the silence only after the client's deadline. */
+  /** The leader's failure detection is set to take longer than the client's deadline. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void writersDoNotWaitForAServerWhosePortIsClosed(boolean newLeader) throws IOException {
@@ -141,7 +145,7 @@ class NarrowWritesTest {
 
   /** Eight of the nine blocks of rs-6-3 would survive only two more losses. */
   @Test
-  void replacementsOnTheRemainingHostsDoNotEndTheNarrowCode() throws IOException {
+  void writesStayNarrowDespiteReplacementDisksOnTheRemainingHosts() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.layout(4, "rs-6-3");
       cluster.start();
@@ -163,7 +167,7 @@ class NarrowWritesTest {
         fs.release(file);
         assertEquals(others + 1, chunks(fs, "rs-6-3"));
         assertTrue(chunks(fs, "rs-3-3-64k-8128k") >= 3);
-        InProcessCluster.await("WRITES_NARROW", () -> codes(fs).contains("WRITES_NARROW"));
+        InProcessCluster.await("WRITES_NARROW", () -> healthCodes(fs).contains("WRITES_NARROW"));
       }
     }
   }
@@ -188,7 +192,7 @@ class NarrowWritesTest {
       Arrays.fill(content, kept, content.length, (byte) 0);
       Compactor compactor = new Compactor(fs, Duration.ZERO);
       InProcessCluster.await(
-          "the mostly dead chunk to go",
+          "the mostly dead chunk to be reclaimed",
           () -> {
             compactor.round(() -> true);
             return chunks(fs, "rs-2-1") == others;
@@ -233,7 +237,7 @@ class NarrowWritesTest {
     return cluster;
   }
 
-  private static List<String> codes(AshlarFileSystem fs) throws IOException {
+  private static List<String> healthCodes(AshlarFileSystem fs) throws IOException {
     return fs.admin().health().reasons().stream().map(HealthReason::code).sorted().toList();
   }
 }

@@ -11,13 +11,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A server that stands still for a while must neither stop the others nor do harm when it comes
- * back (P2, P5).
+ * A paused server must neither block the cluster nor corrupt data when it resumes (P2 and P5 in
+ * CONSISTENCY.md).
  */
 @Tag("extended")
 class PauseTest {
   @Test
-  void readsAndWritesGoOnWhileAServerIsStopped(@TempDir Path dir) throws IOException {
+  void readsAndWritesContinueWhileAServerIsPaused(@TempDir Path dir) throws IOException {
     Seed seed = Seed.of(PauseTest.class);
     try (LocalCluster cluster = LocalCluster.start(1, 6, "rs-3-2")) {
       Corpus first = Corpus.make(dir.resolve("first"), seed.random(), 20, 20 << 20);
@@ -37,19 +37,19 @@ class PauseTest {
   }
 
   /**
-   * A machine that is moved to another host may stand still for minutes, all masters of a site with
-   * it. When it goes on, so must they: the Raft library would end them after one minute.
+   * A VM migration can pause all masters for minutes. They must resume afterwards, although by
+   * default the Raft library shuts down after a pause of one minute.
    */
   @Test
   @Tag("slow")
-  void mastersGoOnAfterAllOfThemStoodStill(@TempDir Path dir) throws Exception {
+  void mastersResumeAfterAllWerePaused(@TempDir Path dir) throws Exception {
     Seed seed = Seed.of(PauseTest.class);
     List<String> masters = List.of("master-1", "master-2", "master-3");
     try (LocalCluster cluster = LocalCluster.start(3, 3, "rs-2-1")) {
       Corpus corpus = Corpus.make(dir.resolve("first"), seed.random(), 5, 1 << 20);
       cluster.run("put", "-r", corpus.root().toString(), "/first").mustSucceed();
       masters.forEach(m -> cluster.signal(m, "STOP"));
-      Thread.sleep(Duration.ofSeconds(75)); // what is tested is that this takes so long
+      Thread.sleep(Duration.ofSeconds(75)); // the length of the pause is what is tested
       masters.forEach(m -> cluster.signal(m, "CONT"));
       cluster.awaitHealthy();
       cluster.run("put", "-r", corpus.root().toString(), "/second").mustSucceed();

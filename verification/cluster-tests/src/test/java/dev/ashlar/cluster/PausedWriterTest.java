@@ -14,10 +14,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Calls {@link FileWriter#pause} at random offsets of an upload. */
 class PausedWriterTest {
   @ParameterizedTest
   @ValueSource(strings = {"rs-2-1", "rs-2-1-1024k"})
-  void pausesChangeNoByteEvenIfAServerStops(String policy, @TempDir Path dir) throws IOException {
+  void pausesKeepTheContentIntactEvenIfAServerStops(String policy, @TempDir Path dir)
+      throws IOException {
     Random random = new Random(1);
     byte[] data = FixtureFiles.bytes(1, 24 << 20);
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 4);

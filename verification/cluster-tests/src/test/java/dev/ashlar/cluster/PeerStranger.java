@@ -18,7 +18,7 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
-/** A master of another cluster that has the address of one of this (docs/design/PROTOCOL.md). */
+/** Poses as a master of another cluster on a Raft port (docs/design/PROTOCOL.md). */
 final class PeerStranger implements AutoCloseable {
   static final byte[] GREETING =
       ByteBuffer.allocate(6).putInt(0x41534852).putShort((short) 1).array();
@@ -37,7 +37,7 @@ final class PeerStranger implements AutoCloseable {
     in.skipNBytes(GREETING.length);
   }
 
-  /** One of each kind, in the order of their numbers from 1. */
+  /** Returns one Raft message of each type, ordered by type number, starting at 1. */
   static List<byte[]> messages(String to, Random random) {
     byte[] group = new byte[16];
     random.nextBytes(group);
@@ -74,7 +74,7 @@ final class PeerStranger implements AutoCloseable {
     return messages.stream().map(MessageLite::toByteArray).toList();
   }
 
-  /** Returns the refusal; whoever is answered otherwise was taken for a master of this cluster. */
+  /** Sends a message and returns the error text. Fails if the master accepts the message. */
   String ask(int kind, byte[] message) throws IOException {
     socket
         .getOutputStream()
@@ -84,11 +84,11 @@ final class PeerStranger implements AutoCloseable {
                 .put((byte) kind)
                 .put(message)
                 .array());
-    byte[] answer = in.readNBytes(in.readInt());
-    if (answer[0] != 0) {
-      throw new AssertionError("A stranger's question of kind " + kind + " is answered");
+    byte[] reply = in.readNBytes(in.readInt());
+    if (reply[0] != 0) {
+      throw new AssertionError("A foreign Raft message of type " + kind + " was accepted");
     }
-    return new String(answer, 1, answer.length - 1, StandardCharsets.UTF_8);
+    return new String(reply, 1, reply.length - 1, StandardCharsets.UTF_8);
   }
 
   @Override

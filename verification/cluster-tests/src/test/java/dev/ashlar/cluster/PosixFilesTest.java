@@ -79,7 +79,7 @@ class PosixFilesTest {
   private static int tests;
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
-  private InterceptedClient wireOfA;
+  private InterceptedClient interceptedA;
   private AshlarFileSystem fs;
   private PosixFileSystem a;
   private PosixFileSystem b;
@@ -99,9 +99,9 @@ class PosixFilesTest {
 
   @BeforeEach
   void connect() throws IOException {
-    wireOfA = new InterceptedClient(ClientConfig.of(cluster.address()));
+    interceptedA = new InterceptedClient(ClientConfig.of(cluster.address()));
     fs = cluster.connect();
-    a = new PosixFileSystem(wireOfA.files());
+    a = new PosixFileSystem(interceptedA.files());
     b = new PosixFileSystem(fs);
     path = "/t" + ++tests;
     dir = fs.mkdirs(path, 0777).inode();
@@ -110,11 +110,11 @@ class PosixFilesTest {
   @AfterEach
   void disconnect() throws IOException {
     threads.shutdownNow();
-    try (var _ = wireOfA;
+    try (var _ = interceptedA;
         var _ = fs;
         var _ = a;
         var _ = b) {
-      wireOfA.intercept(InterceptedClient.Interceptor.NONE);
+      interceptedA.intercept(InterceptedClient.Interceptor.NONE);
     }
   }
 
@@ -186,11 +186,11 @@ class PosixFilesTest {
         .toList();
   }
 
-  /** Interrupts a call of client a while the answer to its request is on the way. */
+  /** Interrupts a call of client {@code a} while the reply to its request is in flight. */
   private void interruptAt(Class<?> request, Executable call) {
     Thread caller = Thread.currentThread();
     CompletableFuture<Boolean> gaveUp = new CompletableFuture<>();
-    wireOfA.intercept((sent, forward) ->
+    interceptedA.intercept((sent, forward) ->
         gaveUp.isDone() || !request.isInstance(sent)
             ? forward.get()
             : forward
@@ -278,7 +278,7 @@ class PosixFilesTest {
   }
 
   @Test
-  void everyChangeOfContentDropsPrivileges() throws Exception {
+  void everyContentChangeClearsSetuidAndCapabilities() throws Exception {
     try (AshlarFileSystem user =
         AshlarFileSystem.connect(ClientConfig.of(cluster.address()).withOwner(1000, 100))) {
       long inode = put("program", "text");
@@ -313,20 +313,20 @@ class PosixFilesTest {
     OpenFile[] files = {create(a, "f"), create(b, "f")};
     byte[] model = {};
     for (int step = 0; step < 60; step++) {
-      int who = random.nextInt(2);
+      int actor = random.nextInt(2);
       if (random.nextInt(5) == 0) {
-        files[who].closeInBackground();
-        files[who] = create(clients[who], "f");
+        files[actor].closeInBackground();
+        files[actor] = create(clients[actor], "f");
       }
       int offset = random.nextBoolean() ? 0 : random.nextInt(100_000);
       byte[] data = new byte[1 + random.nextInt(100_000)];
       switch (random.nextInt(6)) {
         case 0 -> {
-          files[who].truncate(offset);
+          files[actor].truncate(offset);
           model = Arrays.copyOf(model, offset);
         }
         case 1 -> {
-          files[who].punchHole(offset, data.length);
+          files[actor].punchHole(offset, data.length);
           Arrays.fill(
               model,
               Math.min(offset, model.length),
@@ -335,13 +335,13 @@ class PosixFilesTest {
         }
         default -> {
           random.nextBytes(data);
-          files[who].write(offset, ByteBuffer.wrap(data));
+          files[actor].write(offset, ByteBuffer.wrap(data));
           model = Arrays.copyOf(model, Math.max(model.length, offset + data.length));
           System.arraycopy(data, 0, model, offset, data.length);
         }
       }
       ByteBuffer seen = ByteBuffer.allocate(model.length + 1);
-      files[who].read(0, seen);
+      files[actor].read(0, seen);
       assertEquals(ByteBuffer.wrap(model), seen.flip(), "step " + step);
     }
   }
@@ -437,14 +437,14 @@ class PosixFilesTest {
     a.locks().lock(owner(locked.inode()), 0, END, true);
     InterceptedClient.Interceptor cut =
         (_, _) -> InterceptedClient.failure(ErrorCode.UNAVAILABLE, "partitioned");
-    wireOfA.intercept((request, forward) ->
+    interceptedA.intercept((request, forward) ->
         request instanceof Command ? cut.intercept(request, forward) : forward.get());
     dirty.write(0, UTF_8.encode("never published"));
-    wireOfA.intercept(cut);
+    interceptedA.intercept(cut);
     assertTrue(b.locks().tryLock(owner(locked.inode()), 0, END, true, LIMIT).isPresent());
     put("dirty", "successor");
     awaitDeleted(unlinked);
-    wireOfA.intercept(InterceptedClient.Interceptor.NONE);
+    interceptedA.intercept(InterceptedClient.Interceptor.NONE);
     fails(ErrorCode.LEASE_LOST, dirty::sync);
     fails(ErrorCode.LEASE_LOST, dirty::close);
     fails(ErrorCode.LEASE_LOST, () -> locked.append(UTF_8.encode("x")));
@@ -458,7 +458,7 @@ class PosixFilesTest {
   @Test
   void expiredSessionIsReplaced() throws Exception {
     create(a, "before").close();
-    wireOfA.once(
+    interceptedA.once(
         PosixCommand.CreateHeld.class,
         (_, _) -> InterceptedClient.failure(ErrorCode.SESSION_EXPIRED, "expired"));
     try (OpenFile file = create(a, "after")) {
@@ -470,7 +470,7 @@ class PosixFilesTest {
   @Test
   void smallFilesCostAtMostTwoCommandsAndShareChunks() throws Exception {
     AtomicInteger commands = new AtomicInteger();
-    wireOfA.intercept((request, forward) -> {
+    interceptedA.intercept((request, forward) -> {
       commands.addAndGet(request instanceof Command ? 1 : 0);
       return forward.get();
     });
@@ -625,15 +625,17 @@ class PosixFilesTest {
   }
 
   @Test
-  void settingTheTimeOfBufferedWritesTakesNoCommandOfItsOwn() throws IOException {
+  void settingMtimeAfterBufferedWritesNeedsNoExtraCommand() throws IOException {
     AtomicInteger commands = new AtomicInteger();
-    wireOfA.intercept((request, forward) -> {
+    interceptedA.intercept((request, forward) -> {
       commands.addAndGet(request instanceof Command.SetAttr ? 1 : 0);
       return forward.get();
     });
     try (OpenFile file = a.create(dir, "f", 0644, USER, true)) {
       for (int attempt = 0; attempt == 0 || commands.getAndSet(0) > 0; attempt++) {
-        assertTrue(attempt < 5, "only the write-back, by chance, can publish the write first");
+        assertTrue(
+            attempt < 5,
+            "an extra SetAttr is allowed only if the write-back happens to commit first");
         var _ = file.write(0, ByteBuffer.wrap(new byte[] {1}));
         assertEquals(42, a.setattr(file.inode(), AttrChange.NONE.modifiedNs(42)).modifiedNs());
         assertEquals(42, b.lookup(dir, "f").modifiedNs());

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Operations that save a request must still see what other clients have done. */
+/** Operations that are optimized to skip a request must still see the changes of other clients. */
 class PosixShortcutsTest {
   private static final Owner USER = new Owner(1000, 100);
   private static final AttrChange TO_USER = AttrChange.NONE.uid(1000).gid(100);
@@ -43,8 +43,8 @@ class PosixShortcutsTest {
   @Test
   void anOpenChecksItsPathInTheSameRequest() throws IOException {
     try (AshlarFileSystem other = cluster.connect();
-        InterceptedClient wire = new InterceptedClient(ClientConfig.of(cluster.address()));
-        PosixFileSystem posix = new PosixFileSystem(wire.files())) {
+        InterceptedClient intercepted = new InterceptedClient(ClientConfig.of(cluster.address()));
+        PosixFileSystem posix = new PosixFileSystem(intercepted.files())) {
       long dir = other.mkdirs("/open", 0777).inode();
       long inode;
       try (OpenFile file = posix.create(dir, "a", 0644, USER, true)) {
@@ -54,7 +54,7 @@ class PosixShortcutsTest {
       other.rename(dir, "a", dir, "b", false, false);
       NodeRequest.Link old = new NodeRequest.Link(dir, "a", inode);
       AtomicInteger queries = new AtomicInteger();
-      wire.intercept((request, forward) -> {
+      intercepted.intercept((request, forward) -> {
         if (request instanceof NodeRequest.Query || request instanceof ExtentRequest.GetExtents) {
           queries.incrementAndGet();
         }
@@ -77,7 +77,7 @@ class PosixShortcutsTest {
   }
 
   @Test
-  void aChownThatLooksRedundantUndoesThatOfAnotherClient() throws IOException {
+  void seeminglyRedundantChownOverridesAnotherClientsChown() throws IOException {
     try (AshlarFileSystem other = cluster.connect();
         AshlarFileSystem own = cluster.connect();
         PosixFileSystem posix = new PosixFileSystem(own)) {

@@ -38,7 +38,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Writers, restores and removals under the settings of directories, in a secure cluster. */
+/**
+ * Writes, restores and removals in directories with quotas, schedules and policies, in a secure
+ * cluster.
+ */
 class QuotaTest {
   private static final int MIB = 1 << 20;
   private static final String SMALL_CHUNKS = "rs-2-1-16k-256k";
@@ -88,7 +91,7 @@ class QuotaTest {
     return RandomTree.describe(fs, directory);
   }
 
-  private static void exceeds(Executable call) {
+  private static void assertQuotaExceeded(Executable call) {
     AshlarException e = assertThrows(AshlarException.class, call);
     assertTrue(DirectoryQuotas.isExceeded(e), e::toString);
   }
@@ -98,7 +101,8 @@ class QuotaTest {
   }
 
   private void awaitUsed(long bytes) {
-    InProcessCluster.await("the charge to end", () -> quota(root).used().allocatedBytes() == bytes);
+    InProcessCluster.await(
+        "the quota usage to settle", () -> quota(root).used().allocatedBytes() == bytes);
   }
 
   private static List<String> restore(
@@ -114,13 +118,13 @@ class QuotaTest {
     try (FileWriter endless = fs.stage(root, "f", StageOptions.DEFAULT.withPolicy(SMALL_CHUNKS))) {
       endless.write(ByteBuffer.allocate(2 * MIB));
       assertTrue(fs.quotas().pending(List.of(quota(root))).getFirst().unnamedBytes() > MIB);
-      exceeds(() -> endless.write(ByteBuffer.allocate(MIB)));
+      assertQuotaExceeded(() -> endless.write(ByteBuffer.allocate(MIB)));
     }
     awaitUsed(0);
     put("/f", 2 * MIB);
     put("/f", 2 * MIB);
     try (FileWriter known = fs.stage(root, "g", StageOptions.DEFAULT)) {
-      exceeds(() -> known.reserve(MIB));
+      assertQuotaExceeded(() -> known.reserve(MIB));
     }
   }
 
@@ -132,7 +136,7 @@ class QuotaTest {
       fs.write(file, 0, ByteBuffer.allocate(20 * MIB));
       fs.fsync(file);
     }
-    exceeds(() -> fs.write(file, 20 * MIB, ByteBuffer.allocate(128 * MIB)));
+    assertQuotaExceeded(() -> fs.write(file, 20 * MIB, ByteBuffer.allocate(128 * MIB)));
     fs.abort(file);
     awaitUsed(20 * MIB);
   }
@@ -151,7 +155,7 @@ class QuotaTest {
     fs.release(file);
     assertEquals(List.of(), restore(host, good));
     assertEquals(describe(good.root()), describe(root));
-    exceeds(() -> host.mkdir(root, "more", 0755));
+    assertQuotaExceeded(() -> host.mkdir(root, "more", 0755));
   }
 
   @Test
@@ -164,7 +168,7 @@ class QuotaTest {
     put("/small", 10);
     for (String[] part : new String[][] {{}, {"sub", "big"}}) {
       fs.quotas().set(root, 100_000, 0);
-      exceeds(() ->
+      assertQuotaExceeded(() ->
           Restorer.restore(
               fs,
               RealWorld.INSTANCE,
@@ -173,7 +177,7 @@ class QuotaTest {
               _ -> assertDoesNotThrow(() -> fs.quotas().set(root, 1_000, 0))));
       assertEquals(List.of("small"), fs.stream(root).map(MasterReply.Entry::name).toList());
       List<TreeReply.Snapshot> left = fs.snapshots().list(root);
-      assertEquals(2, left.size()); // it would have what others wrote meanwhile
+      assertEquals(2, left.size()); // the safety snapshot stays: it may hold concurrent writes
       fs.snapshots().delete(root, left.getLast().name());
     }
   }
@@ -200,7 +204,7 @@ class QuotaTest {
     List<String> received = describe(source);
     fs.unlink(source, "b");
     put("/source/c", 100_001);
-    exceeds(() -> replicator.round(false, true));
+    assertQuotaExceeded(() -> replicator.round(false, true));
     assertEquals(received, describe(copy));
 
     fs.quotas().set(copy, 100_001, 1);
@@ -231,7 +235,7 @@ class QuotaTest {
     assertTrue(restore(host, monday, "anna").getFirst().contains("--bytes 1048576 --files 7"));
     long restored = fs.lookup(root, "anna").inode();
     assertEquals("mirror-2", fs.getattr(restored).policy());
-    assertEquals(List.of(3), keeps(restored));
+    assertEquals(List.of(3), keepCounts(restored));
     assertEquals(List.of(top + "/anna has its quota again"), restore(fs, monday));
     assertEquals(7, quota(restored).maxFiles());
 
@@ -239,15 +243,15 @@ class QuotaTest {
     fs.snapshots()
         .schedule(new TreeCommand.SetSchedule(restored, "", Long.MAX_VALUE / 2_000_000, 50));
     assertTrue(restore(fs, monday).getFirst().contains("keeps its present quota"));
-    assertEquals(List.of(50), keeps(restored));
+    assertEquals(List.of(50), keepCounts(restored));
     TreeReply.Snapshot tuesday = fs.snapshots().create(root, "tuesday");
     fs.snapshots().schedule(new TreeCommand.SetSchedule(restored, "", 0, 0));
     fs.snapshots().create(restored, "auto-20270101-000000");
     assertTrue(restore(fs, tuesday).getLast().contains("was not restored"));
-    assertEquals(List.of(), keeps(restored));
+    assertEquals(List.of(), keepCounts(restored));
   }
 
-  private List<Integer> keeps(long directory) throws IOException {
+  private List<Integer> keepCounts(long directory) throws IOException {
     return fs.snapshots().schedules().stream()
         .filter(s -> s.directory() == directory)
         .map(TreeReply.Schedule::keep)
@@ -276,12 +280,12 @@ class QuotaTest {
       assertThrows(AshlarException.class, delete);
       fs.removexattr(deep, "ashlar.policy");
       fs.snapshots().create(deep, "s");
-      String said =
+      String error =
           cluster
               .run(
                   "rm", "-r", top + "/file", top + "/tree", "--credentials", credentials.toString())
               .err();
-      assertTrue(said.contains("Nothing was removed"), said);
+      assertTrue(error.contains("Nothing was removed"), error);
       assertEquals(before, describe(root));
       fs.snapshots().delete(deep, "s");
       delete.execute();

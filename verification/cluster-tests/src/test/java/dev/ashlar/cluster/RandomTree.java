@@ -26,7 +26,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 
-/** Random changes of a directory tree, and a description of all that a snapshot of it must keep. */
+/**
+ * Makes random changes to a directory tree, and describes everything that a snapshot of it must
+ * preserve.
+ */
 record RandomTree(AshlarFileSystem fs, PosixFileSystem posix, long root, Random random) {
   private static final Set<ErrorCode> REFUSALS =
       Set.of(

@@ -97,7 +97,7 @@ class RandomWritesTest {
       System.out.println(figures);
       assertTrue(maxExtents <= 3_072 + SIZE / (64 << 10), figures);
       assertTrue(maxStored <= 2 * SIZE + (16 << 20), figures);
-      // Parity, and chunks that wait for their deletion.
+      // The limit allows for parity, and for chunks that await deletion.
       assertTrue(maxRaw <= 5 * SIZE + (1 << 30), figures);
       Await.until(
           "overwritten data leaves the disks while the file is open",

@@ -11,8 +11,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Those who rebuild a lost disk, and the master who has them do it, are killed in the middle of it
- * (P1, P6). rs-3-2 on seven servers, with a rebuild that is slow enough to be met.
+ * Kills a chunk server and the leader while a lost disk is being rebuilt (P1 and P6 in
+ * CONSISTENCY.md). The cluster uses rs-3-2 on seven servers, and the rebuild is throttled so that
+ * the kills interrupt it.
  */
 @Tag("extended")
 class RebuildKillTest {

@@ -21,7 +21,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The facts that survive the loss of all masters although they are in no backup. */
+/**
+ * Revocations, removed keys and changes since the last backup are noted on the disks, and survive
+ * the loss of all masters.
+ */
 class RecoveryNotesTest {
   @TempDir Path dir;
 
@@ -41,7 +44,7 @@ class RecoveryNotesTest {
   }
 
   @Test
-  void restoredBackupKeepsLaterInvalidationsAndNamesTheChangedFiles() throws Exception {
+  void restoredBackupKeepsLaterRevocationsAndListsTheChangedFiles() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.secure();
       cluster.start();
@@ -59,7 +62,7 @@ class RecoveryNotesTest {
         fs.accessKeys().remove(leaked);
         awaitNotes(notes -> notes.removedKeys().equals(List.of(leaked)));
       }
-      cluster.stopMasters(); // the next leader must carry the notes on
+      cluster.stopMasters(); // the next leader must preserve the notes
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
         fs.admin().revoke("laptop");

@@ -28,7 +28,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Programs written against the releases, and the clients of all releases, on today's cluster. */
+/**
+ * Runs the clients of earlier releases, and programs written for them, against the current cluster.
+ */
 @Tag("extended")
 final class ReleasedClientTest {
   private static final String MAIN = "dev.ashlar.launcher.Main";
@@ -130,7 +132,7 @@ final class ReleasedClientTest {
     assertArrayEquals(content, Files.readAllBytes(Path.of(local + ".changed")));
   }
 
-  /** Each line runs with both programs, and each program has its own name for NAME. */
+  /** Runs each command with the old and the current client. NAME differs between the two. */
   @Test
   void scriptsFor040KeepTheirExitCodesAndJsonFields() throws IOException {
     String released = jars("0.4.0");

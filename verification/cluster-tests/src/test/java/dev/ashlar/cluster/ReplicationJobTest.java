@@ -115,9 +115,7 @@ class ReplicationJobTest {
       }
     }
 
-    /**
-     * @param snapshot empty for the present content
-     */
+    /** Checks the content of a snapshot, or the live content if the name is empty. */
     void expect(String snapshot, int seed) throws IOException {
       assertArrayEquals(FixtureFiles.bytes(seed, BYTES), read(snapshot));
     }
@@ -259,7 +257,7 @@ class ReplicationJobTest {
   }
 
   @Test
-  void onlyAGivenLimitLowersTheHistory() throws IOException {
+  void onlyAnExplicitLimitShortensTheHistory() throws IOException {
     Data source = Data.create(false);
     Data copy = source.at(second, "");
     for (int round = 0; round < 3; round++) {
@@ -267,7 +265,7 @@ class ReplicationJobTest {
     }
     assertEquals(3, copy.snapshots("").size()); // the first of the week, and the last two
 
-    // This is how 0.4.0 leaves a job.
+    // Version 0.4.0 leaves a job without holds.
     source.releaseAll();
     copy.releaseAll();
     List<String> found = copy.snapshots("");
@@ -380,7 +378,7 @@ class ReplicationJobTest {
   }
 
   @Test
-  void sourceThatHasLostItsRoundsIsToldThatTheCopyMayBeNewer() throws IOException {
+  void sourceWithoutItsSnapshotsIsWarnedThatTheCopyMayBeNewer() throws IOException {
     Data source = Data.create(false);
     Data copy = source.at(second, "");
     source.replicate(copy, "");
@@ -410,7 +408,7 @@ class ReplicationJobTest {
     clone.at(second, "-piped").expect("", 1);
   }
 
-  /** The intruder also has the credentials with which the first site writes to the second. */
+  /** The attacker also has the credentials with which the first site writes to the second. */
   @Test
   void lockedSnapshotsOutliveRansomwareAtBothSites() throws IOException {
     Data files = Data.create(false);

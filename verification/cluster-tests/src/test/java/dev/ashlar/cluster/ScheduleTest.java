@@ -101,7 +101,7 @@ class ScheduleTest {
   }
 
   @Test
-  void onlyAGivenLimitRemovesSnapshotsAndTheCommandCountsThem() throws IOException {
+  void onlyAnExplicitLimitRemovesSnapshotsAndTheCommandCountsThem() throws IOException {
     long directory = fs.mkdirs("/long", 0755).inode();
     for (int day = 1; day <= 30; day++) {
       fs.snapshots().create(directory, "auto-202001%02d-000000".formatted(day));
@@ -116,8 +116,8 @@ class ScheduleTest {
     assertEquals(
         List.of(new ConfigureSchedule(directory, "", HOUR_MS, 31, "2m", HOUR_MS)), schedules());
     fs.snapshots().hold(directory, "auto-20200105-000000", "backup", "");
-    String said = ashlar("snapshot schedule /long --keep 20 --lock none");
-    assertTrue(said.contains("9 of its 31 snapshots will be removed"), said);
+    String output = ashlar("snapshot schedule /long --keep 20 --lock none");
+    assertTrue(output.contains("9 of its 31 snapshots will be removed"), output);
     runAt("2020-01-31T00:30");
     assertEquals(22, names(directory).size());
     assertEquals(
@@ -126,7 +126,7 @@ class ScheduleTest {
   }
 
   @Test
-  void releasedCommandKeepsTheRetentionAndTheLock() throws IOException {
+  void oldSetScheduleCommandKeepsTheRetentionAndTheLock() throws IOException {
     long directory = fs.mkdirs("/released", 0755).inode();
     fs.snapshots().configure(new ConfigureSchedule(directory, "", HOUR_MS, 1, "30d", HOUR_MS));
     fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "", 2 * HOUR_MS, 24));
@@ -166,7 +166,7 @@ class ScheduleTest {
   }
 
   @Test
-  void lockedSnapshotsOutlastTheNumberToKeep() throws IOException {
+  void lockedSnapshotsAreKeptBeyondTheKeepCount() throws IOException {
     long directory = fs.mkdirs("/locked", 0755).inode();
     VolumeName volume = new VolumeName("locked", "");
     volumes.create(volume, 1 << 20, "");
@@ -174,7 +174,7 @@ class ScheduleTest {
     ashlar("volume schedule locked --every 1h --keep 1 --lock 1d");
     Set<String> expected = Set.of("auto-20200101-000000", "auto-20200101-010000");
     for (String time : List.of("2020-01-01T00:00", "2020-01-01T01:00")) {
-      runAt(time, time); // a slow turn can end a round
+      runAt(time, time); // a slow run may stop before the second schedule
     }
     assertEquals(expected, fs.snapshots().protections(directory).keySet());
     assertEquals(expected, volumes.protections(volume).keySet());
@@ -207,7 +207,7 @@ class ScheduleTest {
     long directory = fs.resolve("/.volumes").attr().inode();
     fs.snapshots().configure(new ConfigureSchedule(directory, "first", HOUR_MS, 1, "7d", 0));
     volumes.rename(new VolumeName("first", ""), new VolumeName("between", ""));
-    // The steps of a rename by 0.4.0.
+    // Renames the volume the way version 0.4.0 does.
     fs.rename(directory, "between", directory, "second", true, false);
     fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "second", HOUR_MS, 8));
     fs.snapshots().schedule(new TreeCommand.SetSchedule(directory, "between", 0, 8));
@@ -218,7 +218,7 @@ class ScheduleTest {
     assertEquals(
         List.of(new ConfigureSchedule(directory, "second", HOUR_MS, 1, "7d", 0)), schedules());
     volumes.remove(snapshot);
-    fs.unlink(directory, "second"); // as credentials that cannot end the schedule remove it
+    fs.unlink(directory, "second"); // like a client that may not remove the schedule
     volumes.create(volume, 1 << 20, "");
     assertEquals(List.of(), schedules());
   }

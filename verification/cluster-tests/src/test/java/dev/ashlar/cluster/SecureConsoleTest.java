@@ -80,7 +80,7 @@ class SecureConsoleTest {
   }
 
   @Test
-  void linkLogsInOnceUntilLogoutOrRevocation() throws Exception {
+  void loginLinkWorksOnceAndLogoutOrRevocationEndsTheSession() throws Exception {
     issue(PeerIdentity.of("operator", IdentityRole.ADMIN));
     try (Browser browser = new Browser(dir.resolve("profile"))) {
       browser.open(url);

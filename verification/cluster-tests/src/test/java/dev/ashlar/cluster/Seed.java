@@ -2,7 +2,7 @@ package dev.ashlar.cluster;
 
 import java.util.Random;
 
-/** The seed of a random test: printed, and taken from {@code -Dashlar.seed=N} to run it again. */
+/** The seed of a random test. It is printed, so that {@code -Dashlar.seed=N} can repeat the run. */
 record Seed(long value) {
   static Seed of(Class<?> test) {
     Seed seed = new Seed(Long.getLong("ashlar.seed", System.nanoTime()));

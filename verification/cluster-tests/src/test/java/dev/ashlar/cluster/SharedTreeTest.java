@@ -56,11 +56,14 @@ class SharedTreeTest {
   private static final Duration DURATION = Duration.ofMinutes(Long.getLong("ashlar.minutes", 1));
   private static final String WRITE_BACK = "mount --writeback";
 
-  /** The words of each interface for a failure, which no prediction covers. */
+  /**
+   * Matches the interfaces' messages for real failures, as opposed to the refusals that the model
+   * predicts.
+   */
   private static final Pattern FAILURE =
       Pattern.compile("Input/output error|Stale file handle|No master|may or may not|met a bug");
 
-  /** A run of this many steps has drawn every case. */
+  /** A run of this many steps must have covered every case. */
   private static final int STEPS_TO_COVER = 500;
 
   private static final int MIN_STEPS = 20;
@@ -80,10 +83,10 @@ class SharedTreeTest {
   @BeforeEach
   void start() throws IOException {
     VolumeRig.require("root and FUSE", "[ $UID = 0 -a -w /dev/fuse ]");
-    cluster = own(new InProcessCluster(dir, 1, 3));
+    cluster = closeLater(new InProcessCluster(dir, 1, 3));
     cluster.secure();
     cluster.start();
-    admin = own(cluster.connect());
+    admin = closeLater(cluster.connect());
     for (String top : TreeModel.TOP) {
       admin.mkdirs(TreeDriver.ROOT + top, 0755);
     }
@@ -94,7 +97,7 @@ class SharedTreeTest {
     connect(Access.USER, client.withUser(TreeModel.USER, TreeModel.USER));
     connect(Access.PATH, client.withPath(TreeDriver.ROOT + TreeModel.HOME));
     connect(Access.READ_ONLY, client.withReadOnly(true));
-    serveS3(own(cluster.connect(cluster.issue(client))));
+    serveS3(closeLater(cluster.connect(cluster.issue(client))));
     mount("mount", cluster.issueDirectory(client));
     mount(WRITE_BACK, cluster.issueDirectory(client));
   }
@@ -108,13 +111,13 @@ class SharedTreeTest {
     }
   }
 
-  private <T extends AutoCloseable> T own(T resource) {
+  private <T extends AutoCloseable> T closeLater(T resource) {
     resources.push(resource);
     return resource;
   }
 
   private void add(String name, Access access, TreeDriver driver) {
-    actors.add(new Actor(name, access, own(driver)));
+    actors.add(new Actor(name, access, closeLater(driver)));
   }
 
   private long inode(String path) throws IOException {
@@ -143,7 +146,8 @@ class SharedTreeTest {
             Duration.ofDays(1),
             HttpServer.Limits.DEFAULT);
     int port =
-        own(new S3Gateway(host, settings, InstantSource.system(), (_, _, _, _) -> {})).port();
+        closeLater(new S3Gateway(host, settings, InstantSource.system(), (_, _, _, _) -> {}))
+            .port();
     for (Access access : List.of(Access.ADMIN, Access.READ_ONLY, Access.OTHER_BUCKET)) {
       var key =
           admin
@@ -217,14 +221,20 @@ class SharedTreeTest {
     }
   }
 
-  /** A mount gives up a closed file a moment later, and the model knows no unnamed data. */
+  /**
+   * A mount releases a closed file after a short delay, and the model does not count the data of
+   * unlinked files.
+   */
   private boolean nothingIsPending() throws IOException {
     List<TreeReply.Quota> quotas =
         admin.quotas().list().stream().filter(quota -> quota.directory() != Attr.ROOT).toList();
     return admin.quotas().pending(quotas).stream().allMatch(pending -> pending.unnamedBytes() == 0);
   }
 
-  /** The order is random, because only the first reader meets a mount's queue. */
+  /**
+   * Reads through the interfaces in random order, because only the first reader sees a mount's
+   * unflushed queue.
+   */
   private void verify() throws IOException {
     List<Actor> readers = new ArrayList<>(actors);
     readers.removeIf(a -> a.access() == Access.PATH || a.access() == Access.OTHER_BUCKET);

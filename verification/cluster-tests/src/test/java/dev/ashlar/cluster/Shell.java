@@ -14,9 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Runs the program as a person would: a process, its arguments, its exit code and what it printed.
- */
+/** Runs the {@code ashlar} program, and captures its exit code and output. */
 final class Shell {
   record Result(int exit, String out, String err) {
     Result mustSucceed() {

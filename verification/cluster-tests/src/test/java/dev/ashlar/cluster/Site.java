@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 
-/** A secure cluster in this JVM, as a client with unlimited credentials sees it. */
+/** A secure cluster in this JVM, with a client that has unrestricted credentials. */
 final class Site implements AutoCloseable {
   final InProcessCluster cluster;
   final AshlarFileSystem fs;
@@ -49,7 +49,7 @@ final class Site implements AutoCloseable {
     return result;
   }
 
-  /** Returns the error message. */
+  /** Runs a command that must fail, and returns its error message. */
   String refused(String line) {
     CommandRun result = attempt(line, new byte[0]);
     assertNotEquals(0, result.exit(), line);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Small files share chunks, survive what all files survive, and give their space back. */
+/** Small files share chunks, survive server failures, and free their space when deleted. */
 @Tag("extended")
 class SmallFilesTest {
   private static final int FILES = 600;
@@ -42,7 +42,7 @@ class SmallFilesTest {
       long chunks = files.admin().status().redundancy().chunks();
       assertTrue(chunks < FILES / 5, "chunks of " + FILES + " files: " + chunks);
       cluster.run("stat", "/tree/f0").mustSucceed();
-      same(cluster, tree, dir.resolve("first"));
+      assertReadsBack(cluster, tree, dir.resolve("first"));
       long before = files.admin().status().dataBytes(); // no pack has dead bytes yet
 
       for (int i = 0; i < FILES; i++) {
@@ -55,20 +55,20 @@ class SmallFilesTest {
       Compactor compactor = new Compactor(files, Duration.ZERO);
       // Deleted files count as live until the pins of the last read expire.
       Await.until(
-          "the packs shrink and compaction comes to rest",
+          "the packs shrink and compaction finishes",
           LIMIT,
           () -> compactor.round(() -> true) == 0 && packBytes(files) < before / 2);
       Await.until(
-          "what was copied elsewhere is deleted",
+          "the old packs are deleted",
           LIMIT,
           () ->
               cluster.run("fsck", "--verify").mustSucceed().exit() == 0
                   && files.admin().status().rebuild().pendingDeletions() == 0);
-      same(cluster, tree, dir.resolve("second"));
+      assertReadsBack(cluster, tree, dir.resolve("second"));
 
       cluster.kill("server-2");
       cluster.kill("server-5");
-      same(cluster, tree, dir.resolve("third"));
+      assertReadsBack(cluster, tree, dir.resolve("third"));
     }
   }
 
@@ -86,7 +86,7 @@ class SmallFilesTest {
     return byChunk.values().stream().mapToLong(Long::longValue).sum();
   }
 
-  private static void same(LocalCluster cluster, Path tree, Path to) throws IOException {
+  private static void assertReadsBack(LocalCluster cluster, Path tree, Path to) throws IOException {
     cluster.run("get", "-r", "/tree", to.toString()).mustSucceed();
     try (var all = Files.walk(tree)) {
       for (Path file : all.filter(Files::isRegularFile).toList()) {

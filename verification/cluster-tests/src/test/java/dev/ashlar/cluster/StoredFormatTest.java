@@ -152,12 +152,16 @@ final class StoredFormatTest {
     }
   }
 
-  /** It must hold only what the fixture holds, and old feature levels cannot be made busy. */
+  /**
+   * Omits the busy workload, which would add data to the fixture and needs a recent feature level.
+   */
   private InProcessCluster storedCluster() throws IOException {
     return new InProcessCluster(dir, 1, 3).empty();
   }
 
-  /** The routes of small files, which use older commands below the latest level. */
+  /**
+   * Writes small files through each API. Below the latest feature level, these use older commands.
+   */
   private static void writeSmallFiles(AshlarFileSystem fs, int level) throws IOException {
     byte[] content = FixtureFiles.bytes(4, 3_000);
     long directory = fs.mkdirs("/small-files", 0755).inode();

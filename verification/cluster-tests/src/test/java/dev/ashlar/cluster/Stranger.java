@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Writes the bytes of a connection by hand (docs/design/PROTOCOL.md), also those that no client
+ * A raw protocol client (docs/design/PROTOCOL.md), which can also send bytes that no real client
  * would.
  */
 final class Stranger implements AutoCloseable {
@@ -26,9 +26,9 @@ final class Stranger implements AutoCloseable {
   private final Socket socket;
   private final DataInputStream in;
   private final DataOutputStream out;
-  private long asked;
+  private long requestId;
 
-  /** Greets as a client of this version would. */
+  /** Connects, and performs a valid handshake. */
   Stranger(String address, Role role) throws IOException {
     socket = connect(address);
     socket.setSoTimeout(LIMIT_MS);
@@ -45,7 +45,7 @@ final class Stranger implements AutoCloseable {
     return new Socket(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)));
   }
 
-  @SuppressWarnings("EnumOrdinal") // is the wire format
+  @SuppressWarnings("EnumOrdinal") // the ordinal is the wire format
   static byte[] greeting(int version, Role role) {
     return ByteBuffer.allocate(GREETING)
         .putInt(0x4153484C)
@@ -55,7 +55,9 @@ final class Stranger implements AutoCloseable {
   }
 
   /**
-   * @param length of all that follows it, as announced
+   * Builds a frame prefix.
+   *
+   * @param length the declared length of the rest of the frame
    */
   static byte[] frameHead(int length, long id, int headerLength) {
     return ByteBuffer.allocate(PREFIX)
@@ -66,33 +68,32 @@ final class Stranger implements AutoCloseable {
         .array();
   }
 
-  /** A whole frame with these bytes for its message, and what is answered. */
+  /** Sends one frame with this header and payload, and returns the reply. */
   Message ask(byte[] header, byte[] payload) throws IOException {
-    asked++;
-    out.write(frameHead(PREFIX - 4 + header.length + payload.length, asked, header.length));
+    requestId++;
+    out.write(frameHead(PREFIX - 4 + header.length + payload.length, requestId, header.length));
     out.write(header);
     out.write(payload);
     out.flush();
     byte[] frame = in.readNBytes(in.readInt());
-    ByteBuffer answer = ByteBuffer.wrap(frame, 1, frame.length - 1);
-    if (answer.getLong() != asked) {
-      throw new IOException("Another question was answered");
+    ByteBuffer reply = ByteBuffer.wrap(frame, 1, frame.length - 1);
+    if (reply.getLong() != requestId) {
+      throw new IOException("The reply has the wrong request id");
     }
-    int length = answer.getInt();
+    int length = reply.getInt();
     try {
-      return RecordCodec.decodeMessage(answer.slice().limit(length));
+      return RecordCodec.decodeMessage(reply.slice().limit(length));
     } catch (DecodeException e) {
       throw new IOException(e);
     }
   }
 
   /**
-   * Sends bytes and reads until the other side closes, or has nothing more to say.
-   *
-   * @return what it said
+   * Sends raw bytes, and returns all that the server sends until it closes the connection or goes
+   * silent.
    */
-  static String shout(String address, byte[]... parts) throws IOException {
-    StringBuilder said = new StringBuilder();
+  static String sendRaw(String address, byte[]... parts) throws IOException {
+    StringBuilder received = new StringBuilder();
     try (Socket socket = connect(address)) {
       socket.setSoTimeout(300);
       try {
@@ -101,16 +102,16 @@ final class Stranger implements AutoCloseable {
           out.write(part);
         }
         out.flush();
-        byte[] some = new byte[1000];
-        for (int n = 0; n >= 0; n = socket.getInputStream().read(some)) {
-          said.append(new String(some, 0, n, StandardCharsets.ISO_8859_1));
+        byte[] buffer = new byte[1000];
+        for (int n = 0; n >= 0; n = socket.getInputStream().read(buffer)) {
+          received.append(new String(buffer, 0, n, StandardCharsets.ISO_8859_1));
         }
       } catch (IOException e) {
-        // dropped by the other side, or it waits for more of a frame that never ends: both are what
-        // a stranger deserves
+        // The server closed the connection, or is waiting for the rest of a frame. Both are
+        // acceptable.
       }
     }
-    return said.toString();
+    return received.toString();
   }
 
   @Override

@@ -26,9 +26,9 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Files of one process of a real cluster are damaged while it is down (P1, P3, P6): every read
- * stays right, nothing acknowledged is lost, all becomes whole by itself, the others are unharmed;
- * and a master that forgot something refuses to start, in words, and is replaced.
+ * Damages each file of a stopped process in several ways (P1, P3 and P6 in CONSISTENCY.md). Reads
+ * must stay correct, no acknowledged data may be lost, and repair must be automatic. A master that
+ * lost state must refuse to start with a clear error, and is then replaced.
  */
 @Tag("slow")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -41,7 +41,7 @@ class SweepTest {
   private Corpus corpus;
   private int writes;
 
-  private enum Way {
+  private enum Damage {
     FLIP,
     ZERO_SECTOR,
     ZERO_TO_END,
@@ -50,12 +50,12 @@ class SweepTest {
     REMOVE
   }
 
-  /** All, or those of {@code -Dashlar.ways=CUT,REMOVE}: a sweep takes an hour. */
-  private static List<Way> ways() {
+  /** All kinds of damage, which takes an hour, or those in {@code -Dashlar.ways=CUT,REMOVE}. */
+  private static List<Damage> damages() {
     String named = System.getProperty("ashlar.ways");
     return named == null
-        ? List.of(Way.values())
-        : Stream.of(named.split(",", -1)).map(Way::valueOf).toList();
+        ? List.of(Damage.values())
+        : Stream.of(named.split(",", -1)).map(Damage::valueOf).toList();
   }
 
   @BeforeAll
@@ -67,13 +67,13 @@ class SweepTest {
 
   @AfterAll
   void stop() throws IOException {
-    if (cluster != null) { // else it did not start, which says why
+    if (cluster != null) { // null if the start failed, which is reported already
       cluster.close();
     }
   }
 
   @Test
-  void aMasterThatForgotIsRefusedAndReplacedWhileAServerIsRepaired(@TempDir Path dir)
+  void masterThatLostLogEntriesIsReplacedWhileAServerIsRepaired(@TempDir Path dir)
       throws IOException {
     int server = 1 + random.nextInt(SERVERS);
     String master = follower();
@@ -81,41 +81,41 @@ class SweepTest {
     cluster.kill(master);
     zeroUsedEnd(log);
     cluster.kill("server-" + server);
-    damage(cluster.disk(server).resolve("index/data.mdb"), Way.ZERO_TO_END);
-    damage(cluster.disk(server).resolve("log/00000001.seg"), Way.FLIP);
-    refusedAndReplaced(master, dir);
-    staysTrue(dir);
+    corrupt(cluster.disk(server).resolve("index/data.mdb"), Damage.ZERO_TO_END);
+    corrupt(cluster.disk(server).resolve("log/00000001.seg"), Damage.FLIP);
+    assertRefusesToStartAndReplace(master, dir);
+    assertReadableAndRepaired(dir);
   }
 
   @Test
-  void everyFileOfAServer(@TempDir Path dir) throws IOException {
+  void survivesDamageToEveryFileOfAServer(@TempDir Path dir) throws IOException {
     for (int round = 0; round < Integer.getInteger("ashlar.rounds", 1); round++) {
-      for (Way way : ways()) {
+      for (Damage damage : damages()) {
         List<Path> files = files(cluster.disk(1));
         for (int i = 0; i < files.size(); i++) {
           int server = 1 + random.nextInt(SERVERS);
           List<Path> all = files(cluster.disk(server));
           Path file = all.get(Math.min(i, all.size() - 1));
-          System.out.println("SweepTest: server-" + server + " " + file + " " + way);
-          Map<Path, Long> others = others(server);
+          System.out.println("SweepTest: server-" + server + " " + file + " " + damage);
+          Map<Path, Long> others = segmentsOfOtherServers(server);
           cluster.kill("server-" + server);
-          damage(file, way);
+          corrupt(file, damage);
           startServer(server);
-          staysTrue(dir.resolve(way + "-" + round + "-" + i));
-          unharmed(others);
+          assertReadableAndRepaired(dir.resolve(damage + "-" + round + "-" + i));
+          assertFilesExist(others);
         }
       }
     }
   }
 
   /**
-   * All kinds of files, or those of {@code -Dashlar.files=snapshot.*}, but not all files: damage
-   * makes new masters, whose logs have ever more.
+   * Damages one file of each kind, or of the kinds that match {@code -Dashlar.files=snapshot.*}.
+   * Damaging every file would never end, because the logs keep growing.
    */
   @Test
-  void everyKindOfFileOfAMaster(@TempDir Path dir) throws IOException {
+  void survivesDamageToEveryKindOfMasterFile(@TempDir Path dir) throws IOException {
     for (int round = 0; round < Integer.getInteger("ashlar.rounds", 1); round++) {
-      for (Way way : ways()) {
+      for (Damage damage : damages()) {
         cluster.run("masters", "snapshot").mustSucceed(); // the leader writes one
         SortedSet<String> kinds = new TreeSet<>(kinds(cluster.leader()).keySet());
         kinds.addAll(kinds(follower()).keySet());
@@ -123,33 +123,32 @@ class SweepTest {
           if (!kind.matches(System.getProperty("ashlar.files", ".*"))) {
             continue;
           }
-          cluster.run("masters", "snapshot").mustSucceed(); // another may lead, or be new
+          cluster.run("masters", "snapshot").mustSucceed(); // the leader may have changed
           String master = random.nextInt(3) == 0 ? cluster.leader() : follower();
           if (!kinds(master).containsKey(kind)) {
             master = cluster.leader();
           }
           List<Path> files = kinds(master).get(kind);
-          if (files
-              == null) { // a closed file of the log: masters that were replaced start with none
+          if (files == null) { // A master that was replaced has no closed log segment yet.
             System.out.println("SweepTest: " + master + " has no " + kind);
             continue;
           }
           Path file = files.get(random.nextInt(files.size()));
-          System.out.println("SweepTest: " + master + " " + file + " " + way);
+          System.out.println("SweepTest: " + master + " " + file + " " + damage);
           cluster.kill(master);
-          damage(file, way);
-          Path at = dir.resolve(way + "-" + round + "-" + kind);
+          corrupt(file, damage);
+          Path at = dir.resolve(damage + "-" + round + "-" + kind);
           Files.createDirectories(at);
           if (cluster.tryUp(List.of()).exit() != 0) {
-            refusedAndReplaced(master, at);
+            assertRefusesToStartAndReplace(master, at);
           }
-          staysTrue(at);
+          assertReadableAndRepaired(at);
         }
       }
     }
   }
 
-  /** Files of a master by name; those whose names differ in numbers only are of one kind. */
+  /** Groups a master's files by name, ignoring digits. */
   private SortedMap<String, List<Path>> kinds(String master) throws IOException {
     SortedMap<String, List<Path>> kinds = new TreeMap<>();
     for (Path file : files(masterDir(master))) {
@@ -159,7 +158,10 @@ class SweepTest {
     return kinds;
   }
 
-  /** A server whose only disk cannot be opened ends; its place is taken by an empty disk. */
+  /**
+   * Restarts the server. If it exits because its only disk cannot be opened, replaces the disk with
+   * an empty one.
+   */
   private void startServer(int server) throws IOException {
     Shell.Result up = cluster.tryUp(List.of());
     if (up.exit() != 0) {
@@ -170,28 +172,28 @@ class SweepTest {
     }
   }
 
-  private void refusedAndReplaced(String master, Path dir) throws IOException {
+  private void assertRefusesToStartAndReplace(String master, Path dir) throws IOException {
     Shell.Result up = cluster.tryUp(List.of());
-    assertTrue(up.exit() != 0, "It has forgotten something, and started");
+    assertTrue(up.exit() != 0, "The master started although it lost state");
     String log = Files.readString(cluster.dir().resolve("logs").resolve(master + ".log"));
     assertTrue(log.contains("masters replace " + master), () -> up.err() + log);
-    assertTrue(!cluster.runs(master), "A master that refuses ends");
+    assertTrue(!cluster.runs(master), "A master that refuses to start must exit");
     write();
-    readsBack(dir.resolve("meanwhile"));
+    assertReadsBack(dir.resolve("meanwhile"));
     LocalCluster.deleteTree(masterDir(master));
     Await.until(
         "another master takes its place", REPAIR_LIMIT, () -> cluster.tryUp(List.of()).exit() == 0);
   }
 
-  /** Reads are right at once, and all is mended without a command. */
-  private void staysTrue(Path dir) throws IOException {
-    readsBack(dir.resolve("at-once"));
+  /** Checks that reads are correct immediately, and that the damage is repaired automatically. */
+  private void assertReadableAndRepaired(Path dir) throws IOException {
+    assertReadsBack(dir.resolve("at-once"));
     write();
     Await.until(
         "all damage is repaired", REPAIR_LIMIT, () -> cluster.run("fsck", "--verify").exit() == 0);
     cluster.awaitHealthy();
     cluster.mustBeClean();
-    readsBack(dir.resolve("healed"));
+    assertReadsBack(dir.resolve("healed"));
     LocalCluster.deleteTree(dir.resolve("at-once"));
     LocalCluster.deleteTree(dir.resolve("healed"));
   }
@@ -201,8 +203,8 @@ class SweepTest {
     cluster.run("put", corpus.root().resolve("big").toString(), name).mustSucceed();
   }
 
-  /** Everything that was ever acknowledged. */
-  private void readsBack(Path to) throws IOException {
+  /** Checks that all acknowledged files exist, and compares the corpus and the newest of them. */
+  private void assertReadsBack(Path to) throws IOException {
     Files.createDirectories(to);
     Path files = to.resolve("corpus");
     cluster.run("get", "-r", "/corpus", files.toString()).mustSucceed();
@@ -218,7 +220,7 @@ class SweepTest {
     }
   }
 
-  private Map<Path, Long> others(int server) throws IOException {
+  private Map<Path, Long> segmentsOfOtherServers(int server) throws IOException {
     Map<Path, Long> found = new TreeMap<>();
     for (int s = 1; s <= SERVERS; s++) {
       if (s != server) {
@@ -230,7 +232,7 @@ class SweepTest {
     return found;
   }
 
-  private static void unharmed(Map<Path, Long> others) throws IOException {
+  private static void assertFilesExist(Map<Path, Long> others) throws IOException {
     for (Map.Entry<Path, Long> file : others.entrySet()) {
       assertTrue(Files.isRegularFile(file.getKey()), () -> file.getKey() + " is gone");
     }
@@ -267,7 +269,7 @@ class SweepTest {
     }
   }
 
-  /** The last entry reads as zeros, as if it had never been written. */
+  /** Zeroes the last log entry, as if it had never been written. */
   private static void zeroUsedEnd(Path file) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     int end = bytes.length;
@@ -280,11 +282,11 @@ class SweepTest {
     }
   }
 
-  private void damage(Path file, Way way) throws IOException {
+  private void corrupt(Path file, Damage damage) throws IOException {
     try (RandomAccessFile f = new RandomAccessFile(file.toFile(), "rw")) {
       long size = f.length();
       long at = size == 0 ? 0 : random.nextLong(size);
-      switch (way) {
+      switch (damage) {
         case FLIP -> {
           f.seek(at);
           int old = f.read();
@@ -303,10 +305,10 @@ class SweepTest {
         case FOLDER, REMOVE -> {}
       }
     }
-    if (way == Way.FOLDER || way == Way.REMOVE) {
+    if (damage == Damage.FOLDER || damage == Damage.REMOVE) {
       Files.delete(file);
     }
-    if (way == Way.FOLDER) {
+    if (damage == Damage.FOLDER) {
       Files.createDirectory(file);
     }
   }

@@ -8,22 +8,22 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A real cluster under real faults, as {@code bin/ashlar torture} runs it. Where the rights for
- * disks that fail or for network namespaces are missing, it says so and does without them.
+ * Runs {@code bin/ashlar torture}: a real cluster under real faults. Without the privileges for
+ * failing disks or network namespaces, it reports that and skips those faults.
  */
 @Tag("extended")
 class TortureTest {
   private static final int SEEDS = 1 << 30;
 
   @Test
-  void aRoundOfTroubleHarmsNothing() throws IOException {
+  void oneRoundOfTolerableFaultsLosesNothing() throws IOException {
     torture(0, "--tolerable");
   }
 
-  /** {@code -Dashlar.rounds=N} minutes. */
+  /** Runs for {@code -Dashlar.rounds=N} minutes. */
   @Test
   @Tag("slow")
-  void manyRoundsHarmNothingAndTooMuchIsTold() throws IOException {
+  void longRunLosesNothingAndReportsFaultsBeyondTheTolerance() throws IOException {
     torture(Integer.getInteger("ashlar.rounds", 30));
   }
 

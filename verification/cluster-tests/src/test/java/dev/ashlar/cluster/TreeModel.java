@@ -149,7 +149,7 @@ final class TreeModel {
     return node == null ? new Usage(0, 0) : node.usage().plus(new Usage(0, 1), -1);
   }
 
-  /** The cluster names the snapshot that a restore takes. */
+  /** Records the name that the cluster chose for a restore's safety snapshot. */
   void nameNewestSnapshot(String directory, String name) {
     SequencedMap<String, Node> snapshots = find(directory).snapshots;
     snapshots.put(name, snapshots.pollLastEntry().getValue());
@@ -299,7 +299,7 @@ final class TreeModel {
     return done(() -> above.children.put(name(path), node));
   }
 
-  /** If only the write is refused, the creation before it has still been acknowledged. */
+  /** If only the write exceeds the quota, the empty file has still been created. */
   private Prediction create(int uid, String path, byte[] data) {
     Prediction empty = add(uid, path, new Node(new byte[0], uid), false);
     return empty.outcome == Outcome.DONE && !fits(path, new Usage(data.length, 0))

@@ -3,11 +3,12 @@ package dev.ashlar.cluster;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * One call of {@link SharedTreeTest}. Paths start at the shared tree, whose own path is empty.
+ * One call of {@link SharedTreeTest}. Paths are relative to the shared tree, whose own path is
+ * empty.
  *
  * @param target the new path of a rename or clone, or the name of a snapshot
- * @param number a size, an offset or a uid; for a quota its bytes, or 0 to remove it
- * @param files the files of a quota
+ * @param number a size, an offset or a uid; for a quota its byte limit, or 0 to remove it
+ * @param files the file limit of a quota
  */
 @NullMarked
 record TreeOperation(Kind kind, String path, String target, int number, int files, byte[] data) {

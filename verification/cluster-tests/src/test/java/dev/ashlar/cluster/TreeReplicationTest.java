@@ -201,7 +201,7 @@ class TreeReplicationTest {
   }
 
   @Test
-  void jobCannotEndWhileItsCopyIsTorn() throws IOException {
+  void jobCannotEndWhileItsCopyIsPartlyUpdated() throws IOException {
     Replicator job = new Replicator(RealWorld.INSTANCE, source, copy, "test", 2, _ -> {});
     Replica.Point base = job.round(false, true);
     List<String> complete = describe("/copy");
@@ -455,7 +455,7 @@ class TreeReplicationTest {
     assertTrue(interruptions > 0);
   }
 
-  /** The checksums of these streams are right, so that the records reach the receiver. */
+  /** These malicious streams have valid checksums, so that their records reach the receiver. */
   @Test
   void noStreamWritesOutsideItsDirectory() throws IOException {
     put(fs.mkdirs(top + "/outside", 0755).inode(), "file", 9);

@@ -142,7 +142,10 @@ final class TreeWorkload {
     return new TreeOperation(kind, path, target, number, files, data);
   }
 
-  /** Often in the newest directory, which a mount with write-back may still have to itself. */
+  /**
+   * Often picks a path in the newest directory, which may still be delegated to a mount with
+   * write-back.
+   */
   private String path(List<String> paths) {
     return switch (random.nextInt(4)) {
       case 0 -> recent + name();

@@ -26,12 +26,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
-/** Two clients write the same file: one wins, the file is wholly the winner's (P2, P5). */
+/** Two clients write the same file, and their data is never mixed (P2 and P5 in CONSISTENCY.md). */
 class TwoWritersTest {
   private static final int ROUNDS = 15;
 
   @Test
-  void theFileIsAlwaysWhollyOneWriters() throws Exception {
+  void concurrentWritesAreNeverMixed() throws Exception {
     Seed seed = Seed.of(TwoWritersTest.class);
     Random random = seed.random();
     try (LocalCluster cluster = LocalCluster.start(1, 5, "rs-3-2");
@@ -81,14 +81,14 @@ class TwoWritersTest {
   }
 
   /**
-   * Records of 1,000 equal bytes, appended by whoever gets the lease: every acknowledged one is
-   * there, whole, once.
+   * Both clients compete for the lease to append records of 1,000 equal bytes. Each acknowledged
+   * record must appear exactly once, and intact.
    */
   private static void appendsOfBothAreNeverMixed(
       AshlarFileSystem one, AshlarFileSystem two, ExecutorService threads) throws Exception {
-    FileHandle made = one.create(Attr.ROOT, "log", 0644, true, "");
-    one.release(made);
-    long inode = made.inode();
+    FileHandle created = one.create(Attr.ROOT, "log", 0644, true, "");
+    one.release(created);
+    long inode = created.inode();
     Future<Integer> first = threads.submit(() -> append(one, inode, 1));
     Future<Integer> second = threads.submit(() -> append(two, inode, 101));
     int appended = first.get(120, TimeUnit.SECONDS) + second.get(120, TimeUnit.SECONDS);
@@ -124,7 +124,7 @@ class TwoWritersTest {
         handle = files.open(inode, OpenMode.APPEND);
       } catch (AshlarException e) {
         assertEquals(ErrorCode.LEASE_LOST, e.code());
-        LockSupport.parkNanos(1_000_000); // the other one has it: ask again
+        LockSupport.parkNanos(1_000_000); // the other client holds the lease, so retry
         continue;
       }
       byte[] record = new byte[1000];

@@ -21,7 +21,7 @@ class VolumeFullClusterTest {
     VolumeRig.requireClients();
   }
 
-  /** It holds about 340 MiB. */
+  /** Starts a cluster with about 340 MiB of usable capacity. */
   private static LocalCluster smallCluster() throws IOException {
     return LocalCluster.start(1, 3, "rs-2-1", "--capacity", "192m");
   }

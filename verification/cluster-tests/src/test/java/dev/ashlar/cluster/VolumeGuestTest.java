@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A real Linux kernel on a volume, while the processes below it are killed. */
+/** Runs a Linux guest on a volume, and kills the gateway and the servers that serve it. */
 @Tag("extended")
 class VolumeGuestTest {
   private static final Path MANUAL = SourceTree.ROOT.resolve("docs/use/VIRTUAL-MACHINES.md");
@@ -109,7 +109,7 @@ class VolumeGuestTest {
     return gateway;
   }
 
-  /** In the format of md5sum. */
+  /** The files that the guest has reported as synced, in the format of md5sum. */
   private static List<String> syncedFiles(VolumeRig.Job guest) throws IOException {
     return SYNCED
         .matcher(guest.output())

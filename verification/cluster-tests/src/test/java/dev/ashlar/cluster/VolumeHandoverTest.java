@@ -102,7 +102,10 @@ class VolumeHandoverTest {
     return bytes;
   }
 
-  /** qemu's block layer as a virtual machine has it: it reconnects, and flushes only on request. */
+  /**
+   * Starts qemu-io with the settings of a virtual machine: it reconnects, and flushes only on
+   * request.
+   */
   private VolumeRig.Job qemu(String socket, String volume) throws IOException {
     VolumeRig.Job client =
         rig.background(
@@ -169,7 +172,7 @@ class VolumeHandoverTest {
           write(writer, 0, new byte[] {(byte) value});
           acknowledged.set(value);
           int wanted = reads.get() + 20; // enough for the gateway to find the log unchanged
-          Await.until("the readers go on", VolumeRig.LIMIT, () -> reads.get() > wanted);
+          Await.until("the readers make progress", VolumeRig.LIMIT, () -> reads.get() > wanted);
         }
       } finally {
         acknowledged.set(last);
@@ -180,7 +183,10 @@ class VolumeHandoverTest {
     }
   }
 
-  /** After a read that found no change, a gateway reads first and asks the leader afterwards. */
+  /**
+   * Once a read has found the log unchanged, a gateway reads optimistically and checks with the
+   * leader afterwards.
+   */
   @Test
   void aReaderOfAQuietVolumeSeesTheNextWriteAndTheNextGrowth() throws IOException {
     rig.volume("create quiet 1m");

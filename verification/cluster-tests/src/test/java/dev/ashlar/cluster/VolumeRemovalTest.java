@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Races the removal of a volume against a snapshot of it. */
 @Tag("extended")
 class VolumeRemovalTest {
   private static final VolumeName VOLUME = new VolumeName("v", "");

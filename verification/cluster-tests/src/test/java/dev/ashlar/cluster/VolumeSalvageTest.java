@@ -82,7 +82,7 @@ class VolumeSalvageTest {
         fs.extents(end).chunks().getFirst().place().blocks().stream()
             .map(BlockPlace::disk)
             .toList();
-    // Killed first, or the first disk would be rebuilt from the second.
+    // Kill both servers first, so that the first disk is not rebuilt from the second.
     fs.admin().status().disks().stream()
         .filter(disk -> disks.contains(disk.id()))
         .forEach(disk -> cluster.kill(disk.server()));

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 
-/** Gives the scripts of a {@link VolumeRig} the program as {@code ./ashlar}. */
+/** Provides the program as {@code ./ashlar} to the scripts of a {@link VolumeRig}. */
 final class VolumeShell {
   private VolumeShell() {}
 

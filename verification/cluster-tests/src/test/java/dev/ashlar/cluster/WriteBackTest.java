@@ -42,7 +42,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A client with write-back and a grace period, as a mount is, beside an ordinary one. */
+/**
+ * Tests client {@code a}, which has write-back and a grace period like a mount, against an ordinary
+ * client {@code b}.
+ */
 @Tag("extended")
 class WriteBackTest {
   private static final Owner USER = new Owner(1000, 100);
@@ -51,7 +54,7 @@ class WriteBackTest {
   private static InProcessCluster cluster;
   private static int tests;
 
-  private InterceptedClient wire;
+  private InterceptedClient intercepted;
   private AshlarFileSystem fs;
   private PosixFileSystem a;
   private PosixFileSystem b;
@@ -73,11 +76,11 @@ class WriteBackTest {
 
   @BeforeEach
   void connect() throws IOException {
-    wire = new InterceptedClient(ClientConfig.of(cluster.address()));
+    intercepted = new InterceptedClient(ClientConfig.of(cluster.address()));
     fs = cluster.connect();
     a =
         new PosixFileSystem(
-            wire.files(),
+            intercepted.files(),
             PosixOptions.DEFAULT.withWriteBack(true).withGrace(Duration.ofMinutes(10)));
     b = new PosixFileSystem(fs);
     dir = fs.mkdirs("/t" + ++tests, 0777).inode();
@@ -85,7 +88,7 @@ class WriteBackTest {
 
   @AfterEach
   void disconnect() throws IOException {
-    try (var _ = wire;
+    try (var _ = intercepted;
         var _ = fs;
         var _ = a;
         var _ = b) {
@@ -94,11 +97,11 @@ class WriteBackTest {
   }
 
   private void cutOff() {
-    wire.intercept((_, _) -> InterceptedClient.failure(ErrorCode.UNAVAILABLE, "cut off"));
+    intercepted.intercept((_, _) -> InterceptedClient.failure(ErrorCode.UNAVAILABLE, "cut off"));
   }
 
   private void reconnect() {
-    wire.intercept(InterceptedClient.Interceptor.NONE);
+    intercepted.intercept(InterceptedClient.Interceptor.NONE);
   }
 
   private static void fails(ErrorCode code, Executable call) {
@@ -222,7 +225,7 @@ class WriteBackTest {
   void manyFilesShareAFewCommands() throws Exception {
     AtomicInteger commands = new AtomicInteger();
     long root = a.mkdir(dir, "root", 0755, USER).inode();
-    wire.intercept((request, forward) -> {
+    intercepted.intercept((request, forward) -> {
       if (request instanceof Command && !(request instanceof CommitFiles)) {
         commands.incrementAndGet();
       }
@@ -233,7 +236,7 @@ class WriteBackTest {
     }
     a.sync();
     assertTrue(commands.get() < 100, commands + " commands besides the packs");
-    assertEquals(3_000, wire.files().getattr(root).size()); // does not recall
+    assertEquals(3_000, intercepted.files().getattr(root).size()); // does not recall the delegation
     assertEquals("text 2999", text(b, b.lookup(root, "f2999").inode()));
   }
 
@@ -247,7 +250,7 @@ class WriteBackTest {
   }
 
   @Test
-  void openFilesOutliveARecallGrowthAndTheirNames() throws Exception {
+  void openFilesSurviveRecallGrowthAndUnlink() throws Exception {
     long root = a.mkdir(dir, "root", 0755, USER).inode();
     try (OpenFile recalled = a.create(root, "recalled", 0644, USER, true);
         OpenFile reader = a.open(recalled.inode(), OpenMode.READ);
@@ -275,7 +278,7 @@ class WriteBackTest {
     long root = a.mkdir(dir, "root", 0755, USER).inode();
     put(a, root, "f", "text");
     a.symlink(dir, "done", "root", USER);
-    assertEquals(4, wire.files().lookup(root, "f").size());
+    assertEquals(4, intercepted.files().lookup(root, "f").size());
     a.rename(dir, "root", dir, "moved", false, false);
     assertEquals("text", text(a, a.lookup(a.lookup(dir, "moved").inode(), "f").inode()));
   }
@@ -292,7 +295,7 @@ class WriteBackTest {
         a.locks().lock(owner, 0, FileLocks.END, true);
       }
       long root = a.mkdir(dir, "root", 0755, USER).inode();
-      wire.intercept((request, forward) ->
+      intercepted.intercept((request, forward) ->
           request instanceof ExtentRequest.Renew || request instanceof MasterRequest.StatFs
               ? forward.get()
               : InterceptedClient.failure(ErrorCode.UNAVAILABLE, "cut off"));
@@ -331,7 +334,7 @@ class WriteBackTest {
     OpenFile intact = a.open(put(b, dir, "intact", "text"), OpenMode.READ);
     put(a, root, "synced", "text");
     a.sync();
-    wire.intercept((request, forward) ->
+    intercepted.intercept((request, forward) ->
         request instanceof CommitFiles
             ? InterceptedClient.failure(ErrorCode.UNAVAILABLE, "cut off")
             : forward.get());

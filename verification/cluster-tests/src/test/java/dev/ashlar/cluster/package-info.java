@@ -1,4 +1,4 @@
-/** Whole clusters of real processes, faults, and what must still hold. */
+/** End-to-end tests of whole clusters, with and without injected faults. */
 @NullMarked
 package dev.ashlar.cluster;
 

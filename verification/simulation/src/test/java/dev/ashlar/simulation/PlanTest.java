@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** What is drawn from a seed. */
+/** Tests the hardware and fault plans that are generated from seeds. */
 class PlanTest {
   @Test
   void seedsCoverOneToFiveHostsAndEveryKindOfFault() {
@@ -28,7 +28,7 @@ class PlanTest {
             .collect(Collectors.toSet()));
   }
 
-  /** Of the faults that may hit any machine. */
+  /** Checks the kinds of fault that can target any machine. */
   @Test
   void everyMachineIsHit() {
     Plan plan = Plan.of(1, 1_000);

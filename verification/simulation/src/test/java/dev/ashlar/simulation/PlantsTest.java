@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * The planted bugs can still be planted: what each patch takes away is there. Whether they are
- * noticed takes an hour to see, with {@code verification/simulation/plants/run}.
+ * Checks that the patches with planted bugs still apply. Checking that tests catch them takes an
+ * hour, with {@code verification/simulation/plants/run}.
  */
 class PlantsTest {
   private static final Path PLANTS = Path.of("plants");
@@ -27,7 +27,7 @@ class PlantsTest {
     assertTrue(patches.size() >= 30, "There are " + patches.size() + " planted bugs");
     List<String> stale = new ArrayList<>();
     for (Path patch : patches) {
-      stale(patch, stale);
+      collectStaleHunks(patch, stale);
     }
     assertEquals(List.of(), stale);
   }
@@ -54,11 +54,12 @@ class PlantsTest {
     }
   }
 
-  private static void stale(Path patch, List<String> stale) throws IOException {
+  private static void collectStaleHunks(Path patch, List<String> stale) throws IOException {
     List<String> lines = Files.readAllLines(patch);
-    assertTrue(lines.get(0).startsWith("# "), () -> patch + " does not say what is wrong");
+    assertTrue(lines.get(0).startsWith("# "), () -> patch + " does not describe its bug");
     assertTrue(
-        lines.get(1).startsWith("# caught by: "), () -> patch + " does not say who notices it");
+        lines.get(1).startsWith("# caught by: "),
+        () -> patch + " does not name the test that catches it");
     String source = "";
     StringBuilder before = new StringBuilder();
     for (String line : Stream.concat(lines.stream(), Stream.of("@@")).toList()) {

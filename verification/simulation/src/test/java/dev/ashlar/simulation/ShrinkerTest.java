@@ -6,7 +6,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Of many faults only the one that matters is left. */
+/** The shrinker reduces a failing plan to the fault that causes the failure. */
 class ShrinkerTest {
   private static final Plan PLAN = Plan.of(1, 3);
   private static final Fault CAUSE = PLAN.faults().get(PLAN.faults().size() / 2);
@@ -20,8 +20,8 @@ class ShrinkerTest {
   }
 
   @Test
-  void leavesTheFaultThatMatters() {
-    Simulation.Outcome least =
+  void keepsOnlyTheFaultThatCausesTheViolation() {
+    Simulation.Outcome shrunk =
         new Shrinker(
                 p -> {
                   int faults = p.faults().size();
@@ -29,22 +29,22 @@ class ShrinkerTest {
                 },
                 60)
             .shrink(outcome(PLAN, mixed(0)));
-    assertEquals(List.of(CAUSE), least.plan().faults());
-    assertEquals(CAUSE.round() + 1, least.plan().rounds());
+    assertEquals(List.of(CAUSE), shrunk.plan().faults());
+    assertEquals(CAUSE.round() + 1, shrunk.plan().rounds());
   }
 
-  /** With fewer faults something else breaks, which is not what was looked for. */
+  /** A smaller plan that fails with a different violation must not count as a reproduction. */
   @Test
-  void takesNoOtherViolationForTheSame() {
-    Simulation.Outcome least =
+  void ignoresPlansWithADifferentViolation() {
+    Simulation.Outcome shrunk =
         new Shrinker(
                 p -> {
-                  boolean there = p.faults().contains(CAUSE);
+                  boolean hasCause = p.faults().contains(CAUSE);
                   Violation other = new Violation("The cluster does not become whole again");
-                  return outcome(p, there ? new IllegalStateException(mixed(1)) : other);
+                  return outcome(p, hasCause ? new IllegalStateException(mixed(1)) : other);
                 },
                 60)
             .shrink(outcome(PLAN, mixed(0)));
-    assertEquals(List.of(CAUSE), least.plan().faults());
+    assertEquals(List.of(CAUSE), shrunk.plan().faults());
   }
 }

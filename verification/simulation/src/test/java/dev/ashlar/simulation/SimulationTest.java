@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Some seeds that are always the same, some that never are, and that a seed is one run. */
+/** Runs the simulation with fixed and random seeds, and checks that it is deterministic. */
 class SimulationTest {
   private static final List<Long> FIXED = List.of(1L, 4L, 13L, 18L);
   private static final int RANDOM = Integer.getInteger("ashlar.seeds", 2);
@@ -26,7 +26,7 @@ class SimulationTest {
     return outcomes;
   }
 
-  private static void good(List<Simulation.Outcome> outcomes) {
+  private static void assertNoViolation(List<Simulation.Outcome> outcomes) {
     for (Simulation.Outcome o : outcomes) {
       System.out.println(o.line());
       assertNull(o.violation(), o::line);
@@ -35,8 +35,8 @@ class SimulationTest {
   }
 
   @Test
-  void fixedSeedsBreakNothing() {
-    good(run(FIXED, 1));
+  void fixedSeedsViolateNoInvariant() {
+    assertNoViolation(run(FIXED, 1));
   }
 
   /** Runs consecutive random seeds, the first one twice. Two tests share these runs. */
@@ -53,12 +53,12 @@ class SimulationTest {
   }
 
   @Test
-  void randomSeedsBreakNothing() {
-    good(randomRuns());
+  void randomSeedsViolateNoInvariant() {
+    assertNoViolation(randomRuns());
   }
 
   @Test
-  void aSeedAlwaysDoesTheSame() {
+  void sameSeedGivesTheSameRun() {
     List<Simulation.Outcome> runs = randomRuns();
     assertEquals(runs.get(0).hash(), runs.get(1).hash(), () -> "seed " + FIRST);
     assertEquals(runs.get(0).events(), runs.get(1).events(), () -> "seed " + FIRST);

@@ -9,7 +9,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Bugs are found in a log, and what is none is not taken for one. */
+/**
+ * The scanner finds internal errors in a log, and ignores expected ones such as disk I/O errors.
+ */
 class ErrorLogScannerTest {
   private static final String FINE =
       """

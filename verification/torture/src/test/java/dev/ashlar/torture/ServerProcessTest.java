@@ -16,17 +16,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What is done to a member is done. */
+/** Tests the faults that torture injects into a server process and its disks. */
 @Timeout(60)
 class ServerProcessTest {
   @TempDir Path dir;
 
   @Test
-  void aPowerCutBringsNothingOfADestroyedDiskBack() throws IOException {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  void powerCutDoesNotRestoreADestroyedDisk() throws IOException {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
-    System.out.println("MemberTest: seed " + seed);
+    System.out.println("ServerProcessTest: seed " + seed);
     Random random = new Random(seed);
     Disk disk = Disk.create(dir, "m", true);
     Path data = disk.data();

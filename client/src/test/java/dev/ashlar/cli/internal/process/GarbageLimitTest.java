@@ -12,7 +12,7 @@ final class GarbageLimitTest {
   private long usedMib;
 
   @Test
-  void collectsOnceForEachMemorySizeOfGarbageAboveThreeTimesTheMemory() {
+  void collectsAboveThreeTimesTheBudgetAndThenOncePerBudgetOfGarbage() {
     List<Long> collectedAt = new ArrayList<>();
     GarbageLimit limit =
         new GarbageLimit(

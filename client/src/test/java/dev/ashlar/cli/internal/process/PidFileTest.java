@@ -30,21 +30,24 @@ class PidFileTest {
     assertTrue(new PidFile(file).process().isEmpty());
   }
 
-  /** The system's clock may have been set since: what runs must be found, or nobody stops it. */
+  /**
+   * The system clock may have changed since the start. The process must still be found, so that it
+   * can be stopped.
+   */
   @Test
   void processIsFoundAfterAClockChange() throws IOException {
     Process other =
         new ProcessBuilder("bash", "-c", "exec -a " + ProgramInfo.MAIN_CLASS + " sleep 60").start();
     try {
       while (!commandLine(other).startsWith(ProgramInfo.MAIN_CLASS)) {
-        Thread.onSpinWait(); // it is still the shell
+        Thread.onSpinWait(); // the shell has not called exec yet
       }
       Path file = Files.writeString(dir.resolve("server-1"), other.pid() + "\n");
       Path start = Files.writeString(dir.resolve(".server-1.start"), PidFile.started(other.pid()));
       Files.setLastModifiedTime(file, FileTime.fromMillis(System.currentTimeMillis() - 3_600_000));
       assertTrue(new PidFile(file).process().isPresent());
       Files.writeString(start, "another start");
-      assertTrue(new PidFile(file).process().isEmpty(), "The number was given to another one");
+      assertTrue(new PidFile(file).process().isEmpty(), "A reused pid must not match");
     } finally {
       other.destroy();
     }

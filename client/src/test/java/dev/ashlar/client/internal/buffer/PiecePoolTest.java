@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests the bound, eviction and reservations of {@link BufferPool}. */
 class PiecePoolTest {
   @Test
   void poolStaysWithinItsBoundByEvictingRetainedPieces() {
@@ -28,15 +29,15 @@ class PiecePoolTest {
           pieces.get(0).release();
           return true;
         };
-    BufferPool.Evictable forgotten =
+    BufferPool.Evictable removed =
         () -> {
           dropped[1] = true;
           return true;
         };
-    pool.addEvictable(forgotten);
+    pool.addEvictable(removed);
     pool.addEvictable(needed);
     pool.addEvictable(kept);
-    pool.removeEvictable(forgotten);
+    pool.removeEvictable(removed);
     assertTrue(pool.tryReserve(1, 50_000, false));
     PooledBuffer again = pool.borrow(50_000);
     assertTrue(dropped[0]);
@@ -57,12 +58,12 @@ class PiecePoolTest {
     assertFalse(pool.tryReserve(2, 64 << 10, false));
     assertEquals(192 << 10, pool.held());
     pool.spare(32 << 10);
-    assertFalse(pool.tryReserve(3, 16 << 10, false), "some is spared");
+    assertFalse(pool.tryReserve(3, 16 << 10, false), "memory is set aside for urgent reservations");
     assertTrue(pool.tryReserve(3, 16 << 10, true));
     pool.borrow(64 << 10).release();
     pool.unreserve(2, 64 << 10);
     pool.unreserve(3, 16 << 10);
     assertEquals(0, pool.held());
-    assertTrue(pool.tryReserve(4, 64 << 10, false), "nobody is there to spare it for");
+    assertTrue(pool.tryReserve(4, 64 << 10, false), "an empty pool sets nothing aside");
   }
 }

@@ -86,7 +86,10 @@ class PackCompactionTest {
         plan(pack("rs-2-1", 3000, 900, 600, OLD), pack("rs-2-1", 3000, 900, 600, OLD)));
   }
 
-  /** As many files as one command can move make a pack worth copying, and are not copied again. */
+  /**
+   * A pack is worth writing once it has as many files as one command can move, and is then not
+   * copied again.
+   */
   @Test
   void tinyFilesAreCopiedOnce() {
     List<Pack> packs = new ArrayList<>();
@@ -103,7 +106,7 @@ class PackCompactionTest {
     assertEquals(List.of(), plan(packs.toArray(Pack[]::new)));
   }
 
-  /** Chunks of this policy hold 384 KiB: its packs are never larger, and not small for that. */
+  /** Chunks of this policy hold 384 KiB, so a pack near that size counts as full. */
   @Test
   void packsOfSmallChunksAreCopiedOnce() {
     String policy = "rs-6-3-64k-64k";

@@ -33,16 +33,16 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class KeepAliveTest {
-  /** Masters that lose no lease; for the first question there is no memory. */
+  /** Fake masters that never expire a lease. The first request throws an OutOfMemoryError. */
   private static final class Masters implements Transport {
-    final AtomicInteger asked = new AtomicInteger();
+    final AtomicInteger requests = new AtomicInteger();
     final AtomicInteger versions = new AtomicInteger();
     volatile MasterRequest.@Nullable KeepAlive renewed;
 
     @Override
     public CompletableFuture<RpcReply> send(
         String address, Message message, @Nullable ByteBuf payload, Duration timeout) {
-      if (asked.incrementAndGet() == 1) {
+      if (requests.incrementAndGet() == 1) {
         throw new OutOfMemoryError("simulated");
       }
       if (message instanceof MasterRequest.GetLayout) {
@@ -81,7 +81,10 @@ class KeepAliveTest {
         Compatibility.queries());
   }
 
-  /** A caller whose claim failed never releases it. */
+  /**
+   * The caller does not release a lease or pin whose registration failed, so it would be renewed
+   * forever.
+   */
   @Test
   void claimThatFailedToStartAThreadIsNotRenewed() {
     AtomicInteger starts = new AtomicInteger();
@@ -108,7 +111,7 @@ class KeepAliveTest {
     }
   }
 
-  /** The masters keep what a file lost since, and no more. */
+  /** The masters keep only the data that was replaced since the oldest reader opened the file. */
   @Test
   void pinFollowsTheOldestOpenReader() throws Exception {
     AtomicLong clock = new AtomicLong(1);
@@ -120,7 +123,7 @@ class KeepAliveTest {
           }
         };
     Masters masters = new Masters();
-    masters.asked.incrementAndGet();
+    masters.requests.incrementAndGet();
     try (MasterClient client = client(masters, world);
         KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
       ExtentRequest.Pin first = open(client);
@@ -151,7 +154,7 @@ class KeepAliveTest {
     try (MasterClient client = client(masters);
         KeepAlive keepAlive = new KeepAlive(RealWorld.INSTANCE, client, Duration.ofMillis(1))) {
       keepAlive.holdLease(1);
-      FakeCluster.await("a second renewal", () -> masters.asked.get() > 1);
+      FakeCluster.await("a second renewal", () -> masters.requests.get() > 1);
     }
   }
 }

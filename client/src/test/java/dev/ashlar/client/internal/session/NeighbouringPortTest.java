@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Only the master at port 23100 answers, on a network that exists in memory. */
+/**
+ * Tests how a client with one loopback address probes the next ports. In this in-memory network,
+ * only port 23100 responds.
+ */
 final class NeighbouringPortTest {
   private static final String RUNNING = "127.0.0.1:23100";
 

@@ -9,11 +9,15 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the parts of a client's session: sequence numbers, leader discovery, hedged reads and
+ * server health.
+ */
 class SessionPartsTest {
   private static final long MS = 1_000_000;
 
   @Test
-  void acknowledgedBelowIsTheOldestOpenNumber() {
+  void ackedBelowIsTheOldestUnansweredSequenceNumber() {
     SeqWindow window = new SeqWindow();
     assertEquals(1, window.begin());
     assertEquals(1, window.ackedBelow());
@@ -31,7 +35,7 @@ class SessionPartsTest {
   void leaderSearchRotatesAndFollowsHints() {
     LeaderFinder finder = new LeaderFinder(List.of("a:1", "b:1"));
     assertEquals("a:1", finder.current());
-    finder.failed("b:1"); // not the one that is asked: somebody else was faster
+    finder.failed("b:1"); // a stale failure of another address is ignored
     assertEquals("a:1", finder.current());
     finder.failed("a:1");
     assertEquals("b:1", finder.current());
@@ -64,7 +68,7 @@ class SessionPartsTest {
     ServerHealth health = new ServerHealth(clock::get);
     assertFalse(health.isAvoided("s"));
     health.recordFailure("s");
-    health.recordFailure("s"); // the same piece of news
+    health.recordFailure("s"); // a repeated failure does not extend the backoff
     assertTrue(health.isAvoided("s"));
     clock.addAndGet(2_001 * MS);
     assertFalse(health.isAvoided("s"));

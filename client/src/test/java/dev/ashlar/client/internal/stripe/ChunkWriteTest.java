@@ -31,7 +31,9 @@ class ChunkWriteTest {
     return new ChunkWrite(policy, place, 0, null);
   }
 
-  /** All servers of an rs-4-2 chunk got a write; those in {@code answer} have received it. */
+  /**
+   * Sends one stripe to all servers of a chunk. The first {@code answered} servers have replied.
+   */
   private static ChunkWrite written(BufferPool pool, Policy policy, int answered) throws Exception {
     ChunkWrite chunk = chunk(policy);
     StripeBatch batch = new StripeBatch(policy, pool, 0, 1, policy.chunkBytes());
@@ -58,7 +60,7 @@ class ChunkWriteTest {
     Policy policy = Policy.parse("rs-4-2-16k");
     BufferPool pool = new BufferPool(16 << 20);
     ChunkWrite chunk = written(pool, policy, answered);
-    assertNull(chunk.laggingStream(600 * MS, _ -> 600 * MS), "nobody is late so early");
+    assertNull(chunk.laggingStream(600 * MS, _ -> 600 * MS), "no server is late yet");
     BlockStream late = chunk.laggingStream(600 * MS + 1, _ -> 600 * MS);
     if (answered < 3) {
       assertNull(late, "all are slow");
@@ -67,7 +69,7 @@ class ChunkWriteTest {
       chunk.fail(java.util.Objects.requireNonNull(late), "was late");
       assertNull(
           chunk.laggingStream(ChunkWrite.RELOCATION_LAG_NS, _ -> 600 * MS),
-          "no more can be spared");
+          "no further block can be dropped");
       BlockStream next = chunk.laggingStream(ChunkWrite.RELOCATION_LAG_NS + 1, _ -> 600 * MS);
       assertSame(
           answered == 5 ? null : chunk.streams().get(answered + 1),

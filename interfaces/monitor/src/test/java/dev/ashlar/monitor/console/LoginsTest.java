@@ -25,7 +25,7 @@ class LoginsTest {
   }
 
   @Test
-  void linkWorksOnceAndIsNoSession() {
+  void linkWorksOnceAndIsNotASessionToken() {
     String link = logins.createLink(ADMIN);
     assertFalse(logins.isLoggedIn(link));
     assertTrue(logins.logIn(link).isPresent());

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class PageTest {
   @Test
-  void pagesCoverTheListAndEndWithIt() {
+  void pagesCoverTheListAndTheLastHasNoSuccessor() {
     List<Integer> all = IntStream.range(0, 2 * Page.SIZE).boxed().toList();
     assertEquals(new Page<>(200, all.subList(0, 100), 100), Page.of(all, 0));
     assertEquals(new Page<>(200, all.subList(100, 200), null), Page.of(all, 100));

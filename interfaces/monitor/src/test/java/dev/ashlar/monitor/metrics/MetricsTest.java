@@ -52,7 +52,7 @@ class MetricsTest {
   }
 
   @Test
-  void quotaExportsTheUsageThatCountsAndOnlyItsLimits() {
+  void quotaExportsChargedUsageAndOnlyConfiguredLimits() {
     metrics.add(out -> QuotaMetrics.collect(out, List.of(quota(7, "/a\"\nb", 60, 0)), true));
     String labels = "{inode=\"7\",path=\"/a\\\"\\nb\"} ";
     assertEquals(

@@ -45,8 +45,8 @@ final class DefragmentationTest {
     volume.write(offset, ByteBuffer.wrap(bytes));
   }
 
-  /** Overwrites this share of the blocks in a range, in random order. */
-  private void age(int offset, int length, int percent) throws AshlarException {
+  /** Overwrites this percentage of the blocks in a range, in random order. */
+  private void fragment(int offset, int length, int percent) throws AshlarException {
     List<Integer> blocks =
         new ArrayList<>(IntStream.range(0, length / BLOCK_BYTES).boxed().toList());
     Collections.shuffle(blocks, random);
@@ -66,7 +66,7 @@ final class DefragmentationTest {
   }
 
   /**
-   * The requests that a new reader sends to the log for a range. Memory is too short for
+   * Counts the log reads that a new reader needs for a range. Its memory is too small for
    * read-ahead.
    */
   private int requests(int offset, int length) throws AshlarException {
@@ -91,7 +91,7 @@ final class DefragmentationTest {
 
   @Test
   void onlySequentiallyReadRangesAreRewrittenOnce() throws AshlarException {
-    age(0, SIZE, 20);
+    fragment(0, SIZE, 20);
     check(volume, 0, SIZE / 2, READ_BYTES);
     check(volume, SIZE / 2, SIZE / 2, BLOCK_BYTES);
     assertEquals(SIZE / 2 / MIB, defragment() / MIB);
@@ -103,7 +103,7 @@ final class DefragmentationTest {
 
   @Test
   void holesAreKeptAndCauseNoFurtherRewrite() throws AshlarException {
-    age(0, SIZE, 20);
+    fragment(0, SIZE, 20);
     for (int at = 0; at < SIZE; at += 5 * BLOCK_BYTES) {
       volume.trim(at, BLOCK_BYTES);
       Arrays.fill(model, at, at + BLOCK_BYTES, (byte) 0);
@@ -117,7 +117,7 @@ final class DefragmentationTest {
 
   @Test
   void aWriteOrTrimDuringTheCopyWins() throws AshlarException {
-    age(0, MIB, 20);
+    fragment(0, MIB, 20);
     check(volume, 0, MIB, MIB);
     log.hook =
         _ -> {
@@ -132,8 +132,8 @@ final class DefragmentationTest {
   @Test
   void dataThatASnapshotMostlySharesStaysWhereItIs() throws AshlarException {
     volume.setSharedLogBytes(log.size());
-    age(0, SIZE / 2, 70);
-    age(SIZE / 2, MIB, 80);
+    fragment(0, SIZE / 2, 70);
+    fragment(SIZE / 2, MIB, 80);
     check(volume, 0, SIZE, MIB);
     assertEquals(1, defragment() / MIB);
     assertTrue(requests(SIZE / 2, MIB) < 10);
@@ -141,7 +141,7 @@ final class DefragmentationTest {
 
   @Test
   void dataSharedWithTheOriginIsNotMoved() throws AshlarException {
-    age(0, SIZE, 20);
+    fragment(0, SIZE, 20);
     volume.setClonedLogBytes(log.size());
     check(volume, 0, SIZE, MIB);
     assertEquals(0, defragment());
@@ -149,7 +149,7 @@ final class DefragmentationTest {
 
   @Test
   void rewritingStopsBeforeAMeasurementShowsThatSpaceIsShort() throws AshlarException {
-    age(0, SIZE, 20);
+    fragment(0, SIZE, 20);
     check(volume, 0, SIZE, MIB);
     volume.setFreeSpace(new FreeSpace(1000L * MIB, 142 * MIB, 150 * MIB));
     assertEquals(2, defragment() / MIB);
@@ -158,7 +158,7 @@ final class DefragmentationTest {
   @Test
   void failuresAndCrashesDuringRewritingLoseNothing() throws AshlarException {
     for (int round = 0; round < 5; round++) {
-      age(0, SIZE, 15);
+      fragment(0, SIZE, 15);
       check(volume, 0, SIZE, MIB);
       log.hook =
           operation -> {
@@ -182,7 +182,7 @@ final class DefragmentationTest {
 
   @Test
   void nothingIsRewrittenWhileSpaceIsShort() throws AshlarException {
-    age(0, SIZE, 20);
+    fragment(0, SIZE, 20);
     check(volume, 0, SIZE, MIB);
     volume.setFreeSpace(new FreeSpace(1000L * MIB, 130 * MIB, 140 * MIB));
     assertEquals(0, defragment());

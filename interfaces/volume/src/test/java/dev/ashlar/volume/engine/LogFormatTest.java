@@ -26,7 +26,7 @@ final class LogFormatTest {
   private static final int WRITES = 40;
 
   @Test
-  void readsAndContinuesFormatOne() throws Exception {
+  void readsAndAppendsToFormatOne() throws Exception {
     MemoryLog log = logOf(fixture());
     Volume volume =
         Volume.open(log, VolumeConfig.standard(RealWorld.INSTANCE, 0, () -> 8 << 20, () -> {}));

@@ -33,13 +33,13 @@ public final class MemoryLog implements LogFile {
   long reserveBlocks = RESERVE_BLOCKS;
   long blocksWritten;
 
-  /** The size of the pieces that {@link #alignedLength} reports; 0 for none. */
+  /** The size of the pieces that {@link #alignedLength} reports, or 0 for no limit. */
   int pieceBytes;
 
-  /** The reads that crossed the end of such a piece. */
+  /** The number of reads that crossed the end of such a piece. */
   int straddlingReads;
 
-  /** The calls of {@link #alignedLength}. */
+  /** The number of calls to {@link #alignedLength}. */
   int alignments;
 
   int syncs;

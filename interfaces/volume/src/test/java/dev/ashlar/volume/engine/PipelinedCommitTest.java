@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 final class PipelinedCommitTest {
   private static final int MIB = 1 << 20;
 
-  /** Records the size of each commit, and holds the next one back on request. */
+  /** Records the size of each commit, and can block the next one. */
   private static final class GatedLog implements PipelinedLogFile {
     final MemoryLog log = new MemoryLog();
     final List<Long> commitMib = new CopyOnWriteArrayList<>();

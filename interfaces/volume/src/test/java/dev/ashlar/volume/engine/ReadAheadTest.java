@@ -65,14 +65,13 @@ final class ReadAheadTest {
   }
 
   @Test
-  void windowsEndWhereTheStoredPiecesDo() throws AshlarException {
+  void windowsAreAlignedWithStoredPieces() throws AshlarException {
     log.pieceBytes = 700 << 10;
     for (int offset = 0; offset < SIZE; offset += READ_BYTES) {
       check(offset);
     }
     assertTrue(windows.get() > 50, windows + " windows");
-    assertTrue(
-        log.straddlingReads <= 2, log.straddlingReads + " reads, of those before read-ahead");
+    assertTrue(log.straddlingReads <= 2, log.straddlingReads + " reads crossed a piece boundary");
   }
 
   @Test

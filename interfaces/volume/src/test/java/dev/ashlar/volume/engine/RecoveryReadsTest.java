@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 
-/** The time until a restarted gateway serves again is mostly the round trips of recovery. */
+/** Counts the log reads of a recovery, because they dominate the restart time of a gateway. */
 @NullMarked
 final class RecoveryReadsTest {
   private static final int BLOCKS = 4096;

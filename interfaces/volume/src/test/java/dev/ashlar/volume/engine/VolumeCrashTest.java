@@ -105,10 +105,10 @@ final class VolumeCrashTest {
     }
 
     private void injectFault(String operation) throws AshlarException {
-      int dice = random.nextInt(operation.equals("read") ? 1500 : 200);
-      if (dice == 0) {
+      int roll = random.nextInt(operation.equals("read") ? 1500 : 200);
+      if (roll == 0) {
         throw new Crash();
-      } else if (dice < 5) {
+      } else if (roll < 5) {
         throw new AshlarException(ErrorCode.TIMEOUT, "injected");
       }
     }

@@ -24,7 +24,7 @@ import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Parts of the log are lost beyond the policy. */
+/** Tests reading and salvaging a volume after parts of its log are permanently lost. */
 @NullMarked
 @Timeout(120)
 final class VolumeLossTest {
@@ -54,7 +54,10 @@ final class VolumeLossTest {
     history.add(next);
   }
 
-  /** Every block is written, backwards so that each is an extent, and checkpointed. */
+  /**
+   * Creates a checkpointed volume. Its blocks are written in reverse order, so that each is a
+   * separate extent.
+   */
   private Volume fullVolume() throws AshlarException {
     Volume volume = Volume.create(log, SIZE, config);
     for (int block = BLOCKS - 1; block >= 0; block--) {
@@ -95,7 +98,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void aLostLastBatchCostsOnlyItsWrites() throws Exception {
+  void lostLastBatchLosesOnlyItsOwnWrites() throws Exception {
     Volume volume = fullVolume();
     int[] before = history.getLast();
     write(volume, 5);
@@ -114,7 +117,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void writesAfterALostBatchAreLeftOutUnlessTheyAreAskedFor() throws Exception {
+  void writesAfterALostBatchAreKeptOnlyOnRequest() throws Exception {
     Volume volume = fullVolume();
     int[] before = history.getLast();
     write(volume, 5);
@@ -135,7 +138,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void aLostManifestOrMapPageCostsNothing() throws Exception {
+  void lostManifestOrMapPageLosesNoData() throws Exception {
     var _ = fullVolume();
     Footer last = Footer.readLast(log);
     Footer pages = Footer.read(log, last.previous());
@@ -173,7 +176,7 @@ final class VolumeLossTest {
   }
 
   @Test
-  void losingTheEndOfAnImportDoesNotLeaveTheLargestSize() throws Exception {
+  void importThatLostItsFinalResizeEndsAtItsLastWrite() throws Exception {
     Volume volume = Volume.create(log, Volume.MAX_BYTES, config);
     write(volume, 9);
     volume.flush();

@@ -72,7 +72,7 @@ final class VolumeSpaceTest {
     }
   }
 
-  /** Returns the first block that was not written. */
+  /** Writes until there is no space, and returns the first block that was not written. */
   private int fill(int from, int blocksPerWrite) throws AshlarException {
     int block = from;
     while (write(block, blocksPerWrite)) {

@@ -77,7 +77,7 @@ final class VolumeTest {
   }
 
   @Test
-  void cleaningSparesSegmentsUntilTheirSnapshotIsRemoved() throws Exception {
+  void cleanerSkipsSegmentsUntilTheirSnapshotIsRemoved() throws Exception {
     Volume volume = fullVolume();
     volume.setSharedLogBytes(log.size());
     for (long block = 0; block < BLOCKS; block += 2) {

@@ -11,7 +11,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** An NBD client that sends whatever it is told to, valid or not. */
+/** An NBD client that can send arbitrary messages, including invalid ones. */
 final class RawClient implements AutoCloseable {
   record Reply(long cookie, int error, ByteBuffer data) {}
 
@@ -27,7 +27,7 @@ final class RawClient implements AutoCloseable {
     send(1);
   }
 
-  /** Encodes numbers by their width, and strings with their length. */
+  /** Encodes numbers in the width of their type, and strings with a length prefix. */
   static byte[] pack(Object... fields) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);
@@ -52,7 +52,7 @@ final class RawClient implements AutoCloseable {
     return wire.receive(bytes);
   }
 
-  /** Returns the type of the final reply. */
+  /** Sends an option, and returns the type of its final reply. */
   int option(int option, Object... fields) throws IOException {
     byte[] data = pack(fields);
     send(Nbd.OPTION_MAGIC, option, data.length, data);

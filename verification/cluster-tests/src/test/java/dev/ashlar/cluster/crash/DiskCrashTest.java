@@ -31,16 +31,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Records everything that a disk's process does to its directory while it is formatted, adopted,
- * filled and emptied, and opens what a crash at each point may leave: with the real files, the real
- * index and the identity. {@code -Dashlar.seed=N} makes the same choices again.
+ * Records all file operations of a disk store while it is formatted, adopted, filled and emptied.
+ * Then opens the real store on each state that a crash could leave. {@code -Dashlar.seed=N} repeats
+ * a run.
  */
 @Tag("extended")
 final class DiskCrashTest {
   private static final long CLUSTER = 4711;
 
-  /** What was asked and answered. */
-  private record Step(String line, int asked, int answered) {}
+  /** A command, and the length of the recording when it was sent and when it was acknowledged. */
+  private record Step(String line, int sent, int acknowledged) {}
 
   @TempDir Path dir;
   private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
@@ -49,48 +49,48 @@ final class DiskCrashTest {
   private long disk;
 
   @BeforeAll
-  static void quiet() {
+  static void disableLogging() {
     java.util.logging.Logger.getLogger("dev.ashlar").setLevel(java.util.logging.Level.OFF);
   }
 
   @AfterAll
-  static void loud() {
+  static void restoreLogging() {
     java.util.logging.Logger.getLogger("dev.ashlar").setLevel(null);
   }
 
   @Test
-  void someCrashes() throws Exception {
+  void recoversAtSampledCrashPoints() throws Exception {
     run(100, 1);
   }
 
   @Tag("slow")
   @Test
-  void crashesAtEveryPoint() throws Exception {
+  void recoversAtEveryCrashPoint() throws Exception {
     run(Integer.MAX_VALUE, 4 * Integer.getInteger("ashlar.rounds", 3));
   }
 
-  private void run(int most, int randoms) throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  private void run(int maxPoints, int randomStates) throws Exception {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     Recording recording = record();
     MasterStates states = new MasterStates(recording, random);
     List<Integer> points = states.points();
     Collections.shuffle(points, random);
     int tried = 0;
-    for (int point : points.subList(0, Math.min(most, points.size()))) {
-      List<State> here = states.at(point, randoms);
-      for (State s : most < points.size() ? one(here) : here) {
+    for (int point : points.subList(0, Math.min(maxPoints, points.size()))) {
+      List<State> candidates = states.at(point, randomStates);
+      for (State s : maxPoints < points.size() ? pickOne(candidates) : candidates) {
         check(s);
         tried++;
       }
     }
     System.out.printf(
         "crash points of a disk, seed %d: %d changes, %d points, %d states%n",
-        seed, recording.ops().size(), Math.min(most, points.size()), tried);
+        seed, recording.ops().size(), Math.min(maxPoints, points.size()), tried);
   }
 
-  private List<State> one(List<State> here) {
-    return List.of(here.get(random.nextInt(here.size())));
+  private List<State> pickOne(List<State> candidates) {
+    return List.of(candidates.get(random.nextInt(candidates.size())));
   }
 
   private Recording record() throws Exception {
@@ -107,19 +107,19 @@ final class DiskCrashTest {
           lines.add("open");
         }
       }
-      tell(fs, lines);
+      execute(fs, lines);
       return fs.stopRecording();
     }
   }
 
-  private void tell(FaultFs fs, List<String> lines) throws Exception {
+  private void execute(FaultFs fs, List<String> lines) throws Exception {
     Process process = null;
     try {
       for (String line : lines) {
-        int asked = fs.recorded().ops().size();
+        int sent = fs.recorded().ops().size();
         if (line.equals("open")) {
           if (process != null) {
-            end(process);
+            kill(process);
           }
           process = start(fs.mountPoint().resolve("disk"));
         } else if (process != null) {
@@ -135,11 +135,11 @@ final class DiskCrashTest {
         } else {
           assertEquals("done", answer, line);
         }
-        steps.add(new Step(line, asked, fs.recorded().ops().size()));
+        steps.add(new Step(line, sent, fs.recorded().ops().size()));
       }
     } finally {
       if (process != null) {
-        end(process);
+        kill(process);
       }
     }
   }
@@ -149,8 +149,8 @@ final class DiskCrashTest {
     return String.valueOf(in.readLine());
   }
 
-  /** By SIGKILL. */
-  private static void end(Process process) throws InterruptedException {
+  /** Sends SIGKILL, and waits for the exit. */
+  private static void kill(Process process) throws InterruptedException {
     process.destroyForcibly();
     assertTrue(process.waitFor(30, TimeUnit.SECONDS));
   }
@@ -170,8 +170,8 @@ final class DiskCrashTest {
       Files.writeString(boot, "an earlier boot");
     }
     try {
-      Map<BlockKey, Integer> first = judge(s, directory);
-      assertEquals(first, judge(s, directory), "after another start");
+      Map<BlockKey, Integer> first = verifyStore(s, directory);
+      assertEquals(first, verifyStore(s, directory), "after a second start");
     } catch (AssertionError | IOException | RuntimeException e) {
       throw new AssertionError("seed " + seed + ", " + s.name() + " at point " + s.point(), e);
     } finally {
@@ -179,29 +179,29 @@ final class DiskCrashTest {
     }
   }
 
-  private Map<BlockKey, Integer> judge(State s, Path directory) throws IOException {
-    Map<BlockKey, Integer> wanted = new HashMap<>();
+  private Map<BlockKey, Integer> verifyStore(State s, Path directory) throws IOException {
+    Map<BlockKey, Integer> required = new HashMap<>();
     Map<BlockKey, Integer> possible = new HashMap<>();
     boolean formatted = false;
     boolean adopted = false;
     for (Step step : steps) {
-      boolean answered = step.answered <= s.point();
-      boolean asked = step.asked <= s.point();
+      boolean acknowledged = step.acknowledged <= s.point();
+      boolean sent = step.sent <= s.point();
       String[] words = step.line.split(" ", -1);
-      formatted |= answered;
+      formatted |= acknowledged;
       if (words[0].equals("adopt")) {
-        adopted |= answered;
-      } else if (words[0].equals("put") && asked) {
+        adopted |= acknowledged;
+      } else if (words[0].equals("put") && sent) {
         long chunk = Long.parseLong(words[1]);
         int sum = DiskProgram.root(chunk, Integer.parseInt(words[2]));
         possible.put(DiskProgram.key(chunk), sum);
-        if (answered) {
-          wanted.put(DiskProgram.key(chunk), sum);
+        if (acknowledged) {
+          required.put(DiskProgram.key(chunk), sum);
         }
-      } else if (words[0].equals("delete") && asked) {
+      } else if (words[0].equals("delete") && sent) {
         BlockKey key = DiskProgram.key(Long.parseLong(words[1]));
-        wanted.remove(key);
-        if (answered) {
+        required.remove(key);
+        if (acknowledged) {
           possible.remove(key);
         }
       }
@@ -212,11 +212,11 @@ final class DiskCrashTest {
         found.put(e.block(), e.root());
       }
       assertTrue(possible.entrySet().containsAll(found.entrySet()), () -> "found " + found);
-      assertTrue(found.entrySet().containsAll(wanted.entrySet()), () -> "found " + found);
+      assertTrue(found.entrySet().containsAll(required.entrySet()), () -> "found " + found);
       assertEquals(List.of(), store.verify(List.copyOf(found.keySet())));
       assertEquals(List.of(), store.takeBad());
-      assertTrue(!formatted || store.diskId() == disk, "another disk");
-      assertTrue(!adopted || store.clusterId() == CLUSTER, "another cluster");
+      assertTrue(!formatted || store.diskId() == disk, "the disk id changed");
+      assertTrue(!adopted || store.clusterId() == CLUSTER, "the cluster id changed");
     }
     return found;
   }

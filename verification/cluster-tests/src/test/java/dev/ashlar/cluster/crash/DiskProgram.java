@@ -16,8 +16,8 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A disk's store as a process of its own: does what each line of its input says, and answers each
- * with a line when it is durable.
+ * Runs a disk store in its own process. Executes one command per input line, and prints a line once
+ * the command is durable.
  */
 final class DiskProgram {
   static final DiskOptions OPTIONS =
@@ -25,7 +25,7 @@ final class DiskProgram {
 
   private DiskProgram() {}
 
-  /** Argument: the data directory. */
+  /** Takes the data directory as its argument. */
   public static void main(String[] args) throws Exception {
     Path dir = Path.of(args[0]);
     BufferedReader in =
@@ -45,7 +45,7 @@ final class DiskProgram {
       case "put" -> put(store, Long.parseLong(words[1]), Integer.parseInt(words[2]));
       case "delete" ->
           store.delete(List.of(key(Long.parseLong(words[1])))).get(30, TimeUnit.SECONDS);
-      default -> throw new IOException("No such thing: " + words[0]);
+      default -> throw new IOException("Unknown command: " + words[0]);
     }
   }
 

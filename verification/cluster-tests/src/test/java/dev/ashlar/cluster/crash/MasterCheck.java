@@ -26,7 +26,7 @@ import java.util.SortedMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Starts a lone master on what a crash left, and holds it against the model. */
+/** Starts a single master on a crash state, and compares its namespace with the model. */
 final class MasterCheck {
   private static final Duration LIMIT = Duration.ofSeconds(150);
 
@@ -36,10 +36,12 @@ final class MasterCheck {
   private final Set<String> seen;
 
   /**
-   * @param work for directories of masters; nothing else may be there
-   * @param me the recorded master, whose directory below the recorded root has its name
-   * @param model made before; not changed any more
-   * @param seen what was checked before, by anybody: the same is not checked again
+   * Creates a checker.
+   *
+   * @param work an empty scratch directory
+   * @param me the recorded master, whose directory in the recording has its name
+   * @param model the completed model of the recorded commands
+   * @param seen the states already checked, shared between checkers to skip duplicates
    */
   MasterCheck(Path work, Peer me, NameModel model, Set<String> seen) {
     this.work = work;
@@ -53,12 +55,12 @@ final class MasterCheck {
     s.recording().materialise(s.recording().ops().size(), s.kept(), root);
     Path dir = root.resolve(me.name());
     if (s.power()) {
-      Reboot.pretend(dir);
+      Reboot.simulate(dir);
     }
     try {
-      String known = " " + model.acknowledged(s.point()) + ' ' + model.asked(s.point());
+      String known = " " + model.acknowledged(s.point()) + ' ' + model.sent(s.point());
       if (seen.add(digest(dir, s.power()) + known)) {
-        judge(s, dir);
+        verifyMaster(s, dir);
       }
     } catch (AssertionError | IOException | RuntimeException e) {
       throw new AssertionError(
@@ -68,9 +70,9 @@ final class MasterCheck {
     }
   }
 
-  private void judge(State s, Path dir) throws IOException {
-    int least = model.acknowledged(s.point());
-    int most = model.asked(s.point());
+  private void verifyMaster(State s, Path dir) throws IOException {
+    int acknowledged = model.acknowledged(s.point());
+    int sent = model.sent(s.point());
     List<String> fatal = Collections.synchronizedList(new ArrayList<>());
     MasterConfig config = MasterProgram.config(me.name(), dir, List.of(me));
     SortedMap<String, String> end;
@@ -79,26 +81,27 @@ final class MasterCheck {
       master.awaitStarted(LIMIT);
       SortedMap<String, String> found = client.names();
       assertTrue(
-          IntStream.rangeClosed(least, most).anyMatch(n -> model.after(n).equals(found)),
+          IntStream.rangeClosed(acknowledged, sent).anyMatch(n -> model.after(n).equals(found)),
           () ->
               "Of "
-                  + most
+                  + sent
                   + " commands "
-                  + least
+                  + acknowledged
                   + " were acknowledged. Expected "
-                  + model.after(least)
+                  + model.after(acknowledged)
                   + ", found "
                   + found);
-      // What was asked for is decided now, once, whether it was before or not.
-      for (int n = least; n < most; n++) {
+      // Resends the unacknowledged commands. Each must take effect exactly once, whether or not it
+      // was applied before the crash.
+      for (int n = acknowledged; n < sent; n++) {
         var _ = client.submit(n + 1L, model.steps().get(n).command());
       }
-      if (most == 0) {
+      if (sent == 0) {
         var _ = client.submit(1, new Command.OpenSession("test"));
       }
-      assertEquals(model.after(most), client.names());
+      assertEquals(model.after(sent), client.names());
       var _ =
-          client.submit(Math.max(1, most) + 1L, new Command.Mkdir(Attr.ROOT, "new", 0755, 0, 0));
+          client.submit(Math.max(1, sent) + 1L, new Command.Mkdir(Attr.ROOT, "new", 0755, 0, 0));
       end = client.names();
       assertEquals("d", end.get("new"));
     }
@@ -106,16 +109,16 @@ final class MasterCheck {
       try (MasterServer master = MasterServer.start(config, (why, _) -> fatal.add(why));
           NameClient client = new NameClient(List.of(me.clientAddress()))) {
         master.awaitStarted(LIMIT);
-        assertEquals(end, client.names(), "after another start");
+        assertEquals(end, client.names(), "after a second start");
       }
     }
     assertEquals(List.of(), fatal);
   }
 
   /**
-   * Stands for all that is in a master's directory.
+   * Hashes the content of a master's directory.
    *
-   * @param power whether the machine went down
+   * @param power whether the machine lost power
    */
   static String digest(Path dir, boolean power) throws IOException {
     MessageDigest all;
@@ -129,7 +132,7 @@ final class MasterCheck {
         for (Path file : files.sorted().toList()) {
           String name = dir.relativize(file).toString();
           all.update((name + '\0').getBytes(StandardCharsets.UTF_8));
-          if (Files.isRegularFile(file) && !(power && MasterStates.isSoft(name))) {
+          if (Files.isRegularFile(file) && !(power && MasterStates.isIgnoredAtStart(name))) {
             all.update(Files.readAllBytes(file));
           }
         }
@@ -140,7 +143,7 @@ final class MasterCheck {
 
   static String tree(Path dir) throws IOException {
     if (!Files.exists(dir)) {
-      return ", nothing there";
+      return ", the directory does not exist";
     }
     StringBuilder text = new StringBuilder();
     try (Stream<Path> files = Files.walk(dir)) {

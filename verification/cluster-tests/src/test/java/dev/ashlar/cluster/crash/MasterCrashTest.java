@@ -26,17 +26,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Records everything that a master's process does to its directory while names are made, changed,
- * renamed and deleted, while it writes a snapshot, is killed and started again, and starts a master
- * on what a crash at each point of it may leave. {@code -Dashlar.seed=N} makes the same choices
- * again; {@code -Dashlar.rounds=N} is the number of random states at each point of the long form.
+ * Records all file operations of a master while it changes its namespace, takes snapshots, is
+ * killed and restarts. Then starts a master on each state that a crash could leave.
+ *
+ * <p>{@code -Dashlar.seed=N} repeats a run. {@code -Dashlar.rounds=N} sets the number of random
+ * states per crash point in the slow test.
  */
 @Tag("extended")
 final class MasterCrashTest {
   private static final int COMMANDS = 14;
 
-  /** Masters that start side by side: each mostly waits to become leader. */
-  private static final int AT_A_TIME = 4;
+  /**
+   * The number of masters checked in parallel. Each spends most of its time waiting for its
+   * election.
+   */
+  private static final int PARALLELISM = 4;
 
   @TempDir Path dir;
   private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
@@ -44,31 +48,31 @@ final class MasterCrashTest {
   private final NameModel model = new NameModel(random);
 
   @Test
-  void someCrashes() throws Exception {
+  void recoversAtSampledCrashPoints() throws Exception {
     run(10, 1);
   }
 
   @Tag("slow")
   @Test
-  void crashesAtEveryPoint() throws Exception {
+  void recoversAtEveryCrashPoint() throws Exception {
     run(Integer.MAX_VALUE, Integer.getInteger("ashlar.rounds", 3));
   }
 
-  private void run(int most, int randoms) throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  private void run(int maxPoints, int randomStates) throws Exception {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     Recording recording = record(Ports.peer("m1"));
     MasterStates states = new MasterStates(recording, random);
-    assertEquals(List.of(), states.votesThatMayGo());
+    assertEquals(List.of(), states.unsyncedVotes());
     List<Integer> points = states.points();
-    boolean some = most < points.size();
-    if (some) {
+    boolean sampled = maxPoints < points.size();
+    if (sampled) {
       Collections.shuffle(points, random);
-      points = points.subList(0, most);
+      points = points.subList(0, maxPoints);
     }
-    BlockingQueue<MasterCheck> idle = new ArrayBlockingQueue<>(AT_A_TIME);
+    BlockingQueue<MasterCheck> idle = new ArrayBlockingQueue<>(PARALLELISM);
     Set<String> seen = ConcurrentHashMap.newKeySet();
-    for (int i = 0; i < AT_A_TIME; i++) {
+    for (int i = 0; i < PARALLELISM; i++) {
       Path work = Files.createDirectories(dir.resolve("work").resolve("" + i));
       idle.add(new MasterCheck(work, Ports.peer("m1"), model, seen));
     }
@@ -76,11 +80,12 @@ final class MasterCrashTest {
     int tried = 0;
     try (ExecutorService pool =
         Executors.newFixedThreadPool(
-            AT_A_TIME, Thread.ofPlatform().name("crash-check-", 0).factory())) {
+            PARALLELISM, Thread.ofPlatform().name("crash-check-", 0).factory())) {
       for (int point : points) {
-        List<State> here = states.at(point, randoms);
-        for (State s : some ? List.of(here.get(random.nextInt(here.size()))) : here) {
-          MasterCheck check = idle.take(); // each ends: all it waits for has a limit
+        List<State> candidates = states.at(point, randomStates);
+        for (State s :
+            sampled ? List.of(candidates.get(random.nextInt(candidates.size()))) : candidates) {
+          MasterCheck check = idle.take(); // returns, because every check has timeouts
           if (!failures.isEmpty()) {
             break;
           }
@@ -104,7 +109,7 @@ final class MasterCrashTest {
       MasterCheck check, State s, Queue<Throwable> failures, Queue<MasterCheck> idle) {
     try {
       check.run(s);
-    } catch (Throwable e) { // thrown by the test's own thread
+    } catch (Throwable e) { // rethrown on the test's thread
       failures.add(e);
     } finally {
       idle.add(check);
@@ -117,14 +122,14 @@ final class MasterCrashTest {
         FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"))) {
       fs.startRecording();
       NameModel.Clock clock = () -> fs.recorded().ops().size();
-      Path own = fs.mountPoint().resolve("m1");
+      Path masterDir = fs.mountPoint().resolve("m1");
       try (NameClient client = new NameClient(List.of(me.clientAddress()))) {
-        try (MasterProgram _ = MasterProgram.start("m1", own, List.of(me), log)) {
+        try (MasterProgram _ = MasterProgram.start("m1", masterDir, List.of(me), log)) {
           steps(client, clock, COMMANDS);
           var _ = client.administer("snapshot");
           steps(client, clock, 2);
         }
-        try (MasterProgram _ = MasterProgram.start("m1", own, List.of(me), log)) {
+        try (MasterProgram _ = MasterProgram.start("m1", masterDir, List.of(me), log)) {
           steps(client, clock, 3);
           var _ = client.administer("snapshot");
           steps(client, clock, 2);

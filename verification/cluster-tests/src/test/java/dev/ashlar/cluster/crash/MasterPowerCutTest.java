@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Three masters, of which one loses power again and again; then another one is killed, so that the
- * first is needed for every decision. {@code -Dashlar.rounds=N} is how often.
+ * Repeatedly cuts the power of one of three masters. After each cut another master is killed, so
+ * that the quorum depends on the recovered one. {@code -Dashlar.rounds=N} sets the number of cuts.
  */
 @Tag("slow")
 final class MasterPowerCutTest {
@@ -32,7 +32,7 @@ final class MasterPowerCutTest {
   private List<Peer> peers = List.of();
 
   @AfterEach
-  void end() {
+  void killAll() {
     running.values().forEach(MasterProgram::close);
   }
 
@@ -49,8 +49,8 @@ final class MasterPowerCutTest {
 
   @Test
   void acknowledgedChangesSurvivePowerCutsOfOneMaster() throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("MasterPowerCutTest: seed " + seed);
     peers = List.of(Ports.peer("m1"), Ports.peer("m2"), Ports.peer("m3"));
     NameModel model = new NameModel(random);
@@ -66,9 +66,9 @@ final class MasterPowerCutTest {
         model.work(client, 8);
         kill("m2");
         assertEquals(
-            List.of(), new MasterStates(fs.stopRecording(), random).votesThatMayGo(), "votes");
+            List.of(), new MasterStates(fs.stopRecording(), random).unsyncedVotes(), "votes");
         fs.powerCut(random.nextInt(3) == 0 ? PowerCut.LOSE_ALL : PowerCut.LOSE_SOME, random);
-        Reboot.pretend(fs.lower().resolve("m2"));
+        Reboot.simulate(fs.lower().resolve("m2"));
         if (round % 2 == 0) {
           model.work(client, 4);
         }

@@ -15,9 +15,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** A master as a process of its own, since nobody may map files of a mount that it serves. */
+/**
+ * Runs a master in its own process, because the JVM that serves a FUSE mount must not memory-map
+ * files on it.
+ */
 final class MasterProgram implements AutoCloseable {
-  /** A process that lives for seconds is not worth the second compiler. */
+  /** Disables the C2 compiler, which does not pay off in a short-lived process. */
   static final String SHORT = "-XX:TieredStopAtLevel=1";
 
   static final Duration ELECTION_MIN = Duration.ofMillis(600);
@@ -30,7 +33,7 @@ final class MasterProgram implements AutoCloseable {
     this.process = process;
   }
 
-  /** Small files, quick elections. */
+  /** Returns a configuration with small files and short election timeouts. */
   static MasterConfig config(String name, Path dir, List<Peer> peers) {
     return config(name, dir, peers, 100_000);
   }
@@ -48,9 +51,9 @@ final class MasterProgram implements AutoCloseable {
   }
 
   /**
-   * Starts it.
+   * Starts a master.
    *
-   * @param log for what it prints, appended to
+   * @param log the file to which its output is appended
    */
   static MasterProgram start(String name, Path dir, List<Peer> peers, Path log) throws IOException {
     MasterConfig c = config(name, dir, peers);
@@ -70,8 +73,8 @@ final class MasterProgram implements AutoCloseable {
   }
 
   /**
-   * Deletes the first file of a stopped master's log, which must not be its last, as the library
-   * does once it is old and in a snapshot. Its next start makes a snapshot if it lacks one.
+   * Deletes the first log segment of a stopped master, as Ratis does once a snapshot covers it. It
+   * must not be the only segment. The next start takes a snapshot if there is none.
    */
   static void cutLog(Path dir) throws IOException {
     List<Path> first;
@@ -85,7 +88,7 @@ final class MasterProgram implements AutoCloseable {
     return process.isAlive();
   }
 
-  /** SIGTERM: it ends in order. */
+  /** Shuts the master down cleanly with SIGTERM. */
   void stop() throws InterruptedException {
     process.destroy();
     if (!process.waitFor(60, TimeUnit.SECONDS)) {
@@ -93,7 +96,7 @@ final class MasterProgram implements AutoCloseable {
     }
   }
 
-  /** SIGKILL. */
+  /** Kills the master with SIGKILL. */
   @Override
   public void close() {
     process.destroyForcibly();

@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A master that cannot read one of its files when it starts. Unless it has the same elsewhere, it
- * says so in a sentence and changes nothing, so that all is there once the disk reads again. (The
- * store is mapped into memory: an unreadable page of it ends the process.)
+ * Injects read errors while a master starts. Unless it can recover the data from another file, it
+ * must exit with a one-line error and change nothing, so that it starts once the disk works again.
+ * The store is not tested: it is memory-mapped, so an unreadable page kills the process.
  */
 @Tag("extended")
 final class MasterReadErrorTest {
@@ -32,9 +32,9 @@ final class MasterReadErrorTest {
   private List<Peer> peers = List.of();
 
   @Test
-  void unreadableFileIsNeitherGuessedNorChanged() throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  void unreadableFileStopsTheStartAndChangesNothing() throws Exception {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("MasterReadErrorTest: seed " + seed);
     peers = List.of(Ports.peer("m1"));
     NameModel model = new NameModel(new Random(seed));
@@ -52,14 +52,14 @@ final class MasterReadErrorTest {
       }
       MasterProgram.cutLog(fs.mountPoint());
 
-      unreadable(fs, SNAPSHOT);
-      try (MasterProgram _ = start(fs, log)) { // has its store, and makes another snapshot
+      makeUnreadable(fs, SNAPSHOT);
+      try (MasterProgram _ = start(fs, log)) { // starts from its store, and takes a new snapshot
         model.work(client, 4);
         var _ = client.administer("snapshot");
       }
 
-      Reboot.pretend(fs.mountPoint());
-      Files.delete(fs.mountPoint().resolve("live/synced")); // now the store is worth nothing
+      Reboot.simulate(fs.mountPoint());
+      Files.delete(fs.mountPoint().resolve("live/synced")); // makes the store untrusted
       for (String files :
           List.of(
               "identity.properties",
@@ -68,7 +68,7 @@ final class MasterReadErrorTest {
               ".*/raft-meta\\.conf",
               ".*/log_.*",
               SNAPSHOT)) {
-        refuses(fs, files);
+        assertRefusesToStart(fs, files);
       }
 
       fs.heal();
@@ -81,23 +81,25 @@ final class MasterReadErrorTest {
     }
   }
 
-  private void refuses(FaultFs fs, String files) throws Exception {
+  private void assertRefusesToStart(FaultFs fs, String files) throws Exception {
     Path log = Files.createTempFile(dir, "refusal", "");
     fs.heal();
     String before = MasterCheck.digest(fs.lower(), false);
-    unreadable(fs, files);
+    makeUnreadable(fs, files);
     try (MasterProgram master = start(fs, log)) {
       Await.until(
-          "a master ends that cannot read " + files, Duration.ofMinutes(1), () -> !master.runs());
+          "the master exits because it cannot read " + files,
+          Duration.ofMinutes(1),
+          () -> !master.runs());
     }
     assertEquals(before, MasterCheck.digest(fs.lower(), false), files);
-    List<String> said =
+    List<String> errors =
         Files.readAllLines(log).stream().filter(line -> line.startsWith("ashlar")).toList();
-    assertEquals(1, said.size(), () -> files + ": " + said);
-    assertTrue(said.getFirst().contains("Input/output error"), () -> files + ": " + said);
+    assertEquals(1, errors.size(), () -> files + ": " + errors);
+    assertTrue(errors.getFirst().contains("Input/output error"), () -> files + ": " + errors);
   }
 
-  private static void unreadable(FaultFs fs, String files) {
+  private static void makeUnreadable(FaultFs fs, String files) {
     fs.inject(Fault.errors(Fault.Action.READ).at(file -> file.matches(files)));
   }
 

@@ -13,22 +13,25 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.IntPredicate;
 
-/** What crashes after a prefix of a master's recorded history may leave of its directory. */
+/**
+ * Generates the states of a master's directory that a crash could leave at each point of a
+ * recording.
+ */
 final class MasterStates {
   private static final int SECTOR = 512;
 
   /**
-   * One of them.
+   * One crash state.
    *
-   * @param recording as recorded, but what was not synced is cut into sectors
-   * @param kept what of it is on media
-   * @param power whether the machine went down, not just the process
+   * @param recording the operations before the crash, with unsynced writes split into sectors
+   * @param kept selects the operations that reached the disk
+   * @param power whether the machine lost power, as opposed to a process kill
    */
   record State(String name, int point, Recording recording, IntPredicate kept, boolean power) {}
 
   private final Recording recording;
   private final Random random;
-  private final Set<Long> soft = new HashSet<>();
+  private final Set<Long> ignored = new HashSet<>();
 
   MasterStates(Recording recording, Random random) {
     this.recording = recording;
@@ -40,30 +43,33 @@ final class MasterStates {
       }
     }
     names.forEach((file, path) -> {
-      if (isSoft(path)) {
-        soft.add(file);
+      if (isIgnoredAtStart(path)) {
+        ignored.add(file);
       }
     });
   }
 
-  /** What no start reads: the reader table of the store, and unfinished copies of it. */
-  static boolean isSoft(String path) {
+  /**
+   * Whether a starting master ignores this file: LMDB's lock file, or an unfinished restore of the
+   * store.
+   */
+  static boolean isIgnoredAtStart(String path) {
     return path.endsWith("lock.mdb") || path.contains("live.restoring");
   }
 
-  /** Points where what matters after a power cut is not what it was at the point before. */
+  /** Returns the crash points worth testing: those after an operation that can affect recovery. */
   List<Integer> points() {
     List<Integer> points = new ArrayList<>();
     points.add(recording.present());
     for (int i = recording.present(); i < recording.ops().size(); i++) {
       boolean matters =
           switch (recording.ops().get(i)) {
-            case Op.Write w -> !soft.contains(w.file()) && !zeros(w.bytes());
-            case Op.Resize r -> !soft.contains(r.file());
-            case Op.Zero z -> !soft.contains(z.file());
-            case Op.Sync s -> !soft.contains(s.file());
-            case Op.Create c -> !isSoft(c.path());
-            case Op.Remove r -> !isSoft(r.path());
+            case Op.Write w -> !ignored.contains(w.file()) && !isAllZeros(w.bytes());
+            case Op.Resize r -> !ignored.contains(r.file());
+            case Op.Zero z -> !ignored.contains(z.file());
+            case Op.Sync s -> !ignored.contains(s.file());
+            case Op.Create c -> !isIgnoredAtStart(c.path());
+            case Op.Remove r -> !isIgnoredAtStart(r.path());
             case Op.Rename _, Op.MakeDirectory _, Op.RemoveDirectory _, Op.SyncDirectory _ -> true;
           };
       if (matters) {
@@ -73,7 +79,7 @@ final class MasterStates {
     return points;
   }
 
-  private static boolean zeros(byte[] bytes) {
+  private static boolean isAllZeros(byte[] bytes) {
     for (byte b : bytes) {
       if (b != 0) {
         return false;
@@ -82,29 +88,32 @@ final class MasterStates {
     return true;
   }
 
-  /** Crashes at one point. */
-  List<State> at(int point, int randoms) {
-    Recording fine = fine(point);
-    int count = fine.ops().size();
-    BitSet open = fine.unsynced(count);
+  /** Returns the crash states at one point. */
+  List<State> at(int point, int randomStates) {
+    Recording split = splitIntoSectors(point);
+    int count = split.ops().size();
+    BitSet unsynced = split.unsynced(count);
     List<State> all = new ArrayList<>();
-    all.add(new State("killed", point, fine, _ -> true, false));
-    all.add(new State("unsynced lost", point, fine, i -> !open.get(i), true));
-    if (!open.isEmpty()) {
-      all.add(new State("unsynced kept", point, fine, _ -> true, true));
-      for (int i = 0; i < randoms; i++) {
-        all.add(random(point, fine, open, 2 + random.nextInt(6)));
+    all.add(new State("killed", point, split, _ -> true, false));
+    all.add(new State("unsynced lost", point, split, i -> !unsynced.get(i), true));
+    if (!unsynced.isEmpty()) {
+      all.add(new State("unsynced kept", point, split, _ -> true, true));
+      for (int i = 0; i < randomStates; i++) {
+        all.add(random(point, split, unsynced, 2 + random.nextInt(6)));
       }
     }
     return all;
   }
 
-  /** Bytes and sizes in any combination, names from the last one backwards. */
-  private State random(int point, Recording fine, BitSet open, int oneIn) {
+  /**
+   * Loses a random subset of the unsynced writes, and a random suffix of the unsynced directory
+   * operations.
+   */
+  private State random(int point, Recording split, BitSet unsynced, int oneIn) {
     BitSet lost = new BitSet();
     List<Integer> names = new ArrayList<>();
-    for (int i = open.nextSetBit(0); i >= 0; i = open.nextSetBit(i + 1)) {
-      if (isName(fine.ops().get(i))) {
+    for (int i = unsynced.nextSetBit(0); i >= 0; i = unsynced.nextSetBit(i + 1)) {
+      if (isDirectoryOperation(split.ops().get(i))) {
         names.add(i);
       } else if (random.nextInt(oneIn) == 0) {
         lost.set(i);
@@ -113,27 +122,30 @@ final class MasterStates {
     int keptNames = random.nextInt(names.size() + 1);
     names.subList(keptNames, names.size()).forEach(lost::set);
     return new State(
-        "lost " + lost.cardinality() + " of " + open.cardinality(),
+        "lost " + lost.cardinality() + " of " + unsynced.cardinality(),
         point,
-        fine,
+        split,
         i -> !lost.get(i),
         true);
   }
 
-  private static boolean isName(Op op) {
+  private static boolean isDirectoryOperation(Op op) {
     return switch (op) {
       case Op.MakeDirectory _, Op.RemoveDirectory _, Op.Create _, Op.Remove _, Op.Rename _ -> true;
       case Op.Write _, Op.Resize _, Op.Zero _, Op.Sync _, Op.SyncDirectory _ -> false;
     };
   }
 
-  /** The first operations, with unsynced writes cut into the sectors that media take as a whole. */
-  private Recording fine(int point) {
-    BitSet open = recording.unsynced(point);
+  /**
+   * Returns the operations before this point, with unsynced writes split into sectors, which are
+   * written atomically.
+   */
+  private Recording splitIntoSectors(int point) {
+    BitSet unsynced = recording.unsynced(point);
     List<Op> ops = new ArrayList<>();
     for (int i = 0; i < point; i++) {
       Op op = recording.ops().get(i);
-      if (op instanceof Op.Write w && open.get(i) && !zeros(w.bytes())) {
+      if (op instanceof Op.Write w && unsynced.get(i) && !isAllZeros(w.bytes())) {
         sectors(w, ops);
       } else {
         ops.add(op);
@@ -152,17 +164,19 @@ final class MasterStates {
     }
   }
 
-  /** Renames of the file of term and vote that no sync of its directory follows. */
-  List<Op> votesThatMayGo() {
-    List<Op> open = new ArrayList<>();
+  /**
+   * Returns the renames of the term-and-vote file that are not followed by a sync of its directory.
+   */
+  List<Op> unsyncedVotes() {
+    List<Op> unsynced = new ArrayList<>();
     List<Op> ops = recording.ops();
     for (int i = 0; i < ops.size(); i++) {
       if (ops.get(i) instanceof Op.Rename r && r.to().endsWith("/raft-meta")) {
-        open.add(r);
+        unsynced.add(r);
       } else if (ops.get(i) instanceof Op.SyncDirectory d) {
-        open.removeIf(o -> o instanceof Op.Rename r && r.to().equals(d.path() + "/raft-meta"));
+        unsynced.removeIf(o -> o instanceof Op.Rename r && r.to().equals(d.path() + "/raft-meta"));
       }
     }
-    return open;
+    return unsynced;
   }
 }

@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A master whose log or store could not be synced: it ends, and the system has pages of them that
- * read well and are not on media. What the next process reads of them must be on media before it
- * counts.
+ * Injects sync errors into a master's log and store. The master exits, and the page cache may still
+ * hold data that never reached the disk. The next process must make that data durable before
+ * relying on it.
  */
 @Tag("extended")
 final class MasterSyncErrorTest {
@@ -34,19 +34,20 @@ final class MasterSyncErrorTest {
     failedSync(false);
   }
 
-  /** Nobody was told of it, and nobody counts on it: the master goes on without it. */
+  /** The unsynced entry was never acknowledged, so the master can continue without it. */
   @Test
   void failedSyncIsNotAcknowledged() throws Exception {
     failedSync(true);
   }
 
   /**
-   * @param forgotten whether the system has forgotten what is not on media before the next process
-   *     reads it
+   * Fails a sync of the log, and restarts the master.
+   *
+   * @param dropCaches whether the unsynced data is evicted from the page cache before the restart
    */
-  private void failedSync(boolean forgotten) throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  private void failedSync(boolean dropCaches) throws Exception {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("MasterSyncErrorTest: seed " + seed);
     peers = List.of(Ports.peer("m1"));
     NameModel model = new NameModel(new Random(seed));
@@ -56,21 +57,19 @@ final class MasterSyncErrorTest {
       try (MasterProgram _ = start(fs)) {
         model.work(client, 4);
       }
-      try (MasterProgram master = start(fs)) { // reads its log, so that the system has its pages
+      try (MasterProgram master = start(fs)) { // reads its log into the page cache
         model.work(client, 4);
         fs.inject(
             Fault.errors(Fault.Action.SYNC).at(file -> file.contains("log_inprogress")).times(1));
         FutureTask<?> command = new FutureTask<>(() -> model.step(client, () -> 0));
         Thread.ofPlatform().name("command").start(command);
         Await.until(
-            "the master ends whose log cannot be synced",
-            Duration.ofMinutes(1),
-            () -> !master.runs());
-        if (forgotten) {
+            "the master exits after the failed sync", Duration.ofMinutes(1), () -> !master.runs());
+        if (dropCaches) {
           fs.dropCaches();
         }
         try (MasterProgram _ = start(fs)) {
-          var _ = command.get(); // sent until it is decided, by whichever process
+          var _ = command.get(); // retried until one of the processes commits it
           model.work(client, 4);
         }
       }
@@ -83,11 +82,14 @@ final class MasterSyncErrorTest {
     }
   }
 
-  /** The store is synced when a master stops; its log was synced all the time. */
+  /**
+   * The store is synced only at shutdown, so the master can rebuild it from its log, which is
+   * always synced.
+   */
   @Test
   void aStoreThatCouldNotBeSyncedIsNotUsedAgain() throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("MasterSyncErrorTest: seed " + seed);
     peers = List.of(Ports.peer("m1"));
     NameModel model = new NameModel(new Random(seed));
@@ -100,7 +102,7 @@ final class MasterSyncErrorTest {
         }
         master.stop();
       }
-      try (MasterProgram master = start(fs)) { // uses the file's free pages, so it keeps its size
+      try (MasterProgram master = start(fs)) { // reuses free pages, so the file does not grow
         model.work(client, 4);
         fs.inject(
             Fault.errors(Fault.Action.SYNC).at(file -> file.endsWith("live/data.mdb")).times(1));
@@ -116,11 +118,11 @@ final class MasterSyncErrorTest {
     }
   }
 
-  /** It is a small file of its own, synced now and then. */
+  /** The promises are in a separate small file, which is synced periodically. */
   @Test
   void aMasterThatCannotSyncItsPromisesStops() throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     peers = List.of(Ports.peer("m1"));
     NameModel model = new NameModel(new Random(seed));
     try (FaultFs fs =
@@ -131,7 +133,7 @@ final class MasterSyncErrorTest {
         fs.inject(Fault.errors(Fault.Action.SYNC).at(file -> file.endsWith("promises")).times(1));
         FutureTask<?> command = new FutureTask<>(() -> model.step(client, () -> 0));
         Thread.ofPlatform().name("command").start(command);
-        Await.until("the master ends", Duration.ofMinutes(1), () -> !master.runs());
+        Await.until("the master exits", Duration.ofMinutes(1), () -> !master.runs());
         try (MasterProgram _ = start(fs)) {
           var _ = command.get();
           model.work(client, 4);

@@ -15,11 +15,14 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 
-/** One client of the masters: sends a command until it is decided. One thread. */
+/**
+ * A minimal client of the masters, which retries each request until it gets a definite result. Not
+ * thread-safe.
+ */
 final class NameClient implements AutoCloseable {
   private static final long ID = 0xC4A5;
-  private static final Duration CALL = Duration.ofSeconds(5);
-  private static final Duration PATIENCE = Duration.ofSeconds(150);
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration DEADLINE = Duration.ofSeconds(150);
   private static final long PAUSE_NS = 20_000_000;
 
   private final List<String> masters;
@@ -30,15 +33,15 @@ final class NameClient implements AutoCloseable {
   }
 
   /**
-   * Does a command, exactly once however often it is sent.
+   * Executes a command exactly once, however often it is sent.
    *
-   * @param sequence from 1 on
+   * @param sequence the command's number in the session, starting at 1
    */
   Message submit(long sequence, Command command) throws AshlarException {
     return call(new MasterRequest.Submit(ID, sequence, sequence, command));
   }
 
-  /** Names in the root, with "d" for a directory and the size of a file. */
+  /** Lists the root. Each name maps to "d" for a directory, or to the size of a file. */
   SortedMap<String, String> names() throws AshlarException {
     SortedMap<String, String> names = new TreeMap<>();
     MasterReply.Entries all =
@@ -59,16 +62,16 @@ final class NameClient implements AutoCloseable {
   }
 
   private Message call(MasterRequest request) throws AshlarException {
-    long deadline = System.nanoTime() + PATIENCE.toNanos();
+    long deadline = System.nanoTime() + DEADLINE.toNanos();
     while (true) {
       AshlarException last = null;
       for (String master : masters) {
-        try (RpcReply reply = rpc.call(master, request, CALL)) {
+        try (RpcReply reply = rpc.call(master, request, CALL_TIMEOUT)) {
           return reply.message();
         } catch (AshlarException e) {
           last = e;
           switch (e.code()) {
-            case NOT_LEADER, RETRY, UNAVAILABLE, TIMEOUT -> {} // asked again
+            case NOT_LEADER, RETRY, UNAVAILABLE, TIMEOUT -> {} // retry
             default -> throw e;
           }
         }

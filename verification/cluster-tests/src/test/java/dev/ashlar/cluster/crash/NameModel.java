@@ -14,14 +14,17 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What names there must be after each command: makes commands, does them one after the other, and
- * remembers when each was asked for and acknowledged.
+ * Generates and executes random namespace commands. Records the expected names after each, and when
+ * it was sent and acknowledged.
  */
 final class NameModel {
-  /** A command, the names after it, and how many changes the disk had seen before and after. */
-  record Step(Command command, SortedMap<String, String> after, int asked, int acknowledged) {}
+  /**
+   * A command, the names after it, and the length of the recording when it was sent and
+   * acknowledged.
+   */
+  record Step(Command command, SortedMap<String, String> after, int sent, int acknowledged) {}
 
-  /** Counts the changes of the recorded disk. */
+  /** Returns the number of disk operations recorded so far. */
   interface Clock {
     int now();
   }
@@ -38,22 +41,22 @@ final class NameModel {
     return steps;
   }
 
-  /** Names after so many commands. */
+  /** The expected names after this many commands. */
   SortedMap<String, String> after(int commands) {
     return commands == 0 ? new TreeMap<>() : steps.get(commands - 1).after();
   }
 
-  /** Commands acknowledged at a point of the history. */
+  /** The number of commands acknowledged at this point of the recording. */
   int acknowledged(int point) {
     return (int) steps.stream().filter(s -> s.acknowledged() <= point).count();
   }
 
-  /** Commands asked for at a point of the history. */
-  int asked(int point) {
-    return (int) steps.stream().filter(s -> s.asked() <= point).count();
+  /** The number of commands sent at this point of the recording. */
+  int sent(int point) {
+    return (int) steps.stream().filter(s -> s.sent() <= point).count();
   }
 
-  /** Does some commands. Then the names must be right. */
+  /** Executes random commands, and then checks the names. */
   void work(NameClient client, int commands) throws AshlarException {
     for (int i = 0; i < commands; i++) {
       var _ = step(client, () -> 0);
@@ -61,7 +64,9 @@ final class NameModel {
     assertEquals(names, client.names());
   }
 
-  /** Does one command, and what ends it if it leases a file. */
+  /**
+   * Executes one random command. If it takes a lease, also commits the file or releases the lease.
+   */
   Message step(NameClient client, Clock clock) throws AshlarException {
     SortedMap<String, String> next = new TreeMap<>(names);
     Command command = steps.isEmpty() ? new Command.OpenSession("test") : choose(client, next);
@@ -83,9 +88,9 @@ final class NameModel {
   private Message step(
       NameClient client, Clock clock, Command command, SortedMap<String, String> next)
       throws AshlarException {
-    int asked = clock.now();
+    int sent = clock.now();
     Message reply = client.submit(steps.size() + 1L, command);
-    steps.add(new Step(command, next, asked, clock.now()));
+    steps.add(new Step(command, next, sent, clock.now()));
     names = next;
     return reply;
   }
@@ -94,33 +99,33 @@ final class NameModel {
     String fresh = fresh();
     List<String> files = all(true);
     List<String> all = List.copyOf(names.keySet());
-    int what = random.nextInt(14);
-    if (all.size() < 3 || what < 2) {
+    int choice = random.nextInt(14);
+    if (all.size() < 3 || choice < 2) {
       next.put(fresh, "d");
       return new Command.Mkdir(Attr.ROOT, fresh, 0755, 0, 0);
     }
-    if (files.isEmpty() || what < 4) {
+    if (files.isEmpty() || choice < 4) {
       next.put(fresh, "0");
       return new Command.Create(Attr.ROOT, fresh, 0644, 0, 0, true, "");
     }
-    if (what < 6) {
+    if (choice < 6) {
       return new Command.Stage(Attr.ROOT, 0644, 0, 0, "", 0, new long[0]);
     }
     String some = any(all);
     String file = any(files);
-    if (what < 7) {
+    if (choice < 7) {
       next.put(fresh, "0");
       next.put(file, "0");
       return new Command.CommitPack(
           0, 0, List.of(), List.of(empty(fresh), empty(file)), List.of(), false, new long[0]);
     }
-    if (what < 9) {
+    if (choice < 9) {
       long size = random.nextInt(1_000_000);
       next.put(file, Long.toString(size));
       return new Command.Truncate(client.inode(file), 0, size, 1);
     }
-    if (what < 12) {
-      String to = what < 10 ? fresh : any(all(isFile(some)));
+    if (choice < 12) {
+      String to = choice < 10 ? fresh : any(all(isFile(some)));
       next.put(to, String.valueOf(next.remove(some)));
       return new Command.Rename(Attr.ROOT, some, Attr.ROOT, to, false, false);
     }
@@ -128,7 +133,9 @@ final class NameModel {
     return isFile(some) ? new Command.Unlink(Attr.ROOT, some) : new Command.Rmdir(Attr.ROOT, some);
   }
 
-  /** Gives a staged file its size, which is all zeros, and a name, perhaps that of another file. */
+  /**
+   * Commits a staged file as a hole of random size, under a new name or in place of another file.
+   */
   private Command commit(long inode, long epoch, SortedMap<String, String> next) {
     List<String> files = all(true);
     String name = files.isEmpty() || random.nextBoolean() ? fresh() : any(files);

@@ -33,10 +33,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Records everything that a follower does to its directory while it takes a snapshot with
- * increments of its leader, whose log no longer has what it lacks, and lets one go on from what a
- * crash at each point of it may leave. {@code -Dashlar.rounds=N} is the number of random states at
- * each point.
+ * Records all file operations of a follower while it installs its leader's snapshot and increments.
+ * Then restarts the follower on each state that a crash could leave. {@code -Dashlar.rounds=N} sets
+ * the number of random states per crash point.
  */
 @Tag("slow")
 final class SnapshotCrashTest {
@@ -54,7 +53,7 @@ final class SnapshotCrashTest {
   private long logPreserved = 100_000;
 
   @AfterEach
-  void end() {
+  void stopAll() {
     running.values().forEach(MasterServer::close);
   }
 
@@ -72,21 +71,21 @@ final class SnapshotCrashTest {
   }
 
   @Test
-  void aFollowerGoesOnWhereverTakingASnapshotEnded() throws Exception {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  void followerRecoversFromACrashAtAnyPointOfSnapshotInstallation() throws Exception {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("SnapshotCrashTest: seed " + seed);
     peers = List.of(Ports.peer("m1"), Ports.peer(FOLLOWER), Ports.peer("m3"));
     try (NameClient client = new NameClient(peers.stream().map(Peer::clientAddress).toList())) {
       Recording recording = record(client);
       MasterStates states = new MasterStates(recording, random);
-      assertEquals(List.of(), states.votesThatMayGo());
+      assertEquals(List.of(), states.unsyncedVotes());
       Set<String> seen = new HashSet<>();
       int tried = 0;
       for (int point : states.points()) {
         for (State s : states.at(point, Integer.getInteger("ashlar.rounds", 1))) {
           tried++;
-          goOn(s, client, seen);
+          recoverFrom(s, client, seen);
         }
       }
       System.out.printf(
@@ -99,11 +98,11 @@ final class SnapshotCrashTest {
     Path log = dir.resolve("log");
     try (FaultFs fs =
         FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"))) {
-      Path own = fs.mountPoint().resolve(FOLLOWER);
+      Path followerDir = fs.mountPoint().resolve(FOLLOWER);
       for (String name : OTHERS) {
         var _ = start(name, dir);
       }
-      try (MasterProgram _ = MasterProgram.start(FOLLOWER, own, peers, log)) {
+      try (MasterProgram _ = MasterProgram.start(FOLLOWER, followerDir, peers, log)) {
         for (MasterServer other : running.values()) {
           other.awaitStarted(LIMIT);
         }
@@ -112,7 +111,7 @@ final class SnapshotCrashTest {
       model.work(client, 4);
       logPreserved = 1;
       for (String file : List.of("snapshot.", "increment.")) {
-        restart(); // their next term begins another file of the log
+        restart(); // a new term starts a new log segment
         model.work(client, 4);
         Await.until(
             "a file " + file,
@@ -123,14 +122,14 @@ final class SnapshotCrashTest {
       restart();
       model.work(client, 4);
       fs.startRecording();
-      try (MasterProgram _ = MasterProgram.start(FOLLOWER, own, peers, log)) {
-        lead(client);
+      try (MasterProgram _ = MasterProgram.start(FOLLOWER, followerDir, peers, log)) {
+        makeFollowerLeader(client);
       }
       Recording recording = fs.stopRecording();
       assertTrue(
           recording.ops().subList(recording.present(), recording.ops().size()).stream()
               .anyMatch(op -> op instanceof Op.Rename r && r.to().equals(FOLLOWER + "/live")),
-          "It took no snapshot");
+          "The follower installed no snapshot");
       return recording;
     } catch (Exception | AssertionError e) {
       throw new AssertionError("seed " + seed + "\n" + Files.readString(log), e);
@@ -153,27 +152,30 @@ final class SnapshotCrashTest {
     }
   }
 
-  /** Only who has everything may lead. */
-  private static void lead(NameClient client) {
+  /** Transfers leadership to the follower, which succeeds only once it has caught up. */
+  private static void makeFollowerLeader(NameClient client) {
     Await.until(
-        "the follower has everything, and leads",
+        "the follower catches up and leads",
         LIMIT,
         () -> client.administer("transfer", FOLLOWER) != null);
   }
 
-  /** It is closed as the leader: the next one knows nothing of what it had. */
-  private void goOn(State s, NameClient client, Set<String> seen) throws Exception {
+  /**
+   * Restarts the follower on a crash state. It is stopped while it leads, so that the next leader
+   * does not remember its log position.
+   */
+  private void recoverFrom(State s, NameClient client, Set<String> seen) throws Exception {
     Path root = dir.resolve("state");
-    Path own = root.resolve(FOLLOWER);
+    Path followerDir = root.resolve(FOLLOWER);
     s.recording().materialise(s.recording().ops().size(), s.kept(), root);
     if (s.power()) {
-      Reboot.pretend(own);
+      Reboot.simulate(followerDir);
     }
-    String left = MasterCheck.tree(own);
+    String left = MasterCheck.tree(followerDir);
     try {
-      if (seen.add(MasterCheck.digest(own, s.power()))) {
+      if (seen.add(MasterCheck.digest(followerDir, s.power()))) {
         start(FOLLOWER, root).awaitStarted(LIMIT);
-        lead(client);
+        makeFollowerLeader(client);
         try (NameClient only = new NameClient(List.of(peers.get(1).clientAddress()))) {
           model.work(only, 1);
         }

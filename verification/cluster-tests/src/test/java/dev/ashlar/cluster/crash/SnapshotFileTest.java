@@ -16,16 +16,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A snapshot that came from another master. The library writes it, then its checksum, puts both in
- * place, and says that it is there.
+ * Ratis writes a received snapshot and then its checksum, before it installs both. The snapshot
+ * must be durable by then.
  */
 final class SnapshotFileTest {
   @TempDir Path dir;
 
   @Test
-  void aSnapshotIsOnMediaWhenItsChecksumIsWritten() throws IOException {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  void snapshotIsDurableOnceItsChecksumIsWritten() throws IOException {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     try (FaultFs fs =
         FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"))) {
       Path file = fs.mountPoint().resolve("snapshot.1_9");

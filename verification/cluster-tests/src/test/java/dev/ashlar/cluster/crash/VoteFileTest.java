@@ -17,14 +17,14 @@ import org.apache.ratis.util.AtomicFileOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The file of a master's term and vote, as it is replaced before the vote is given. */
+/** The file with a master's term and vote must be durable before the vote is sent. */
 final class VoteFileTest {
   @TempDir Path dir;
 
   @Test
-  void aVoteThatWasWrittenOutlivesAPowerCut() throws IOException {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+  void writtenVoteSurvivesAPowerCut() throws IOException {
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     try (FaultFs fs =
         FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"))) {
       Path file = fs.mountPoint().resolve("raft-meta");

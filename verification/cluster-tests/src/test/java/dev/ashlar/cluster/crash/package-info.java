@@ -1,4 +1,7 @@
-/** What a crash at any point of a recorded history leaves of a master, and what comes of it. */
+/**
+ * Crash-consistency tests: masters and disks must recover from a crash at any point of their
+ * recorded I/O.
+ */
 @NullMarked
 package dev.ashlar.cluster.crash;
 

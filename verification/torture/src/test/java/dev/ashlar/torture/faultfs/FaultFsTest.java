@@ -36,10 +36,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The file system does what others do, and each fault what it says. */
+/**
+ * Checks that the fault-injecting file system behaves like a normal one, and that each fault has
+ * its documented effect.
+ */
 @Timeout(60)
 class FaultFsTest {
-  private static final Optional<String> WHY_NOT = FaultFs.unavailableReason();
+  private static final Optional<String> UNAVAILABLE = FaultFs.unavailableReason();
 
   @TempDir Path dir;
   private FaultFs fs;
@@ -48,7 +51,7 @@ class FaultFsTest {
 
   @BeforeEach
   void mount() throws IOException {
-    assumeTrue(WHY_NOT.isEmpty(), () -> "skipped: " + WHY_NOT.orElse(""));
+    assumeTrue(UNAVAILABLE.isEmpty(), () -> "skipped: " + UNAVAILABLE.orElse(""));
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
     System.out.println("FaultFsTest: seed " + seed);
     random = new Random(seed);
@@ -78,14 +81,14 @@ class FaultFsTest {
   }
 
   @Test
-  void ordinaryWorkIsAsAnywhere() throws IOException {
+  void randomOperationsMatchAPlainDirectory() throws IOException {
     Path plain = Files.createDirectory(dir.resolve("plain"));
     long seed = random.nextLong();
-    RandomFileWork here = new RandomFileWork(root, seed);
-    RandomFileWork there = new RandomFileWork(plain, seed);
+    RandomFileWork onFaultFs = new RandomFileWork(root, seed);
+    RandomFileWork onPlain = new RandomFileWork(plain, seed);
     for (int i = 0; i < 1500; i++) {
-      here.step();
-      there.step();
+      onFaultFs.step();
+      onPlain.step();
       if (i % 100 == 99) {
         assertEquals(Trees.of(plain), Trees.of(root), "after step " + i + " of seed " + seed);
       }
@@ -93,9 +96,12 @@ class FaultFsTest {
     assertEquals(Trees.of(plain), Trees.of(fs.lower()));
   }
 
-  /** As every process has it that "ip netns exec" or "unshare --mount" started meanwhile. */
+  /**
+   * A process that was started with "ip netns exec" or "unshare --mount" holds a copy of every
+   * mount.
+   */
   @Test
-  void aMountEndsThoughAnotherProcessHasACopy() throws Exception {
+  void unmountsEvenIfAnotherNamespaceHasACopy() throws Exception {
     byte[] bytes = Trees.bytes(random, 30_000);
     Path lower = Files.createDirectory(dir.resolve("lower-2"));
     Process other;
@@ -183,7 +189,7 @@ class FaultFsTest {
     Path file = root.resolve("f");
     byte[] bytes = Trees.bytes(random, 10_000);
     write(file, bytes, true);
-    fs.inject(Fault.errors(Action.READ)); // a single one would only hit what is read ahead
+    fs.inject(Fault.errors(Action.READ)); // a single error would only hit the read-ahead
     assertThrows(IOException.class, () -> Files.readAllBytes(file));
     fs.heal();
     assertArrayEquals(bytes, Files.readAllBytes(file));
@@ -198,7 +204,7 @@ class FaultFsTest {
   }
 
   @Test
-  void aFailedSyncDropsThePagesAndTheNextOneDoesNotSaySo() throws IOException {
+  void failedSyncDropsDirtyPagesAndTheNextSyncSucceeds() throws IOException {
     Path file = root.resolve("f");
     byte[] old = Trees.bytes(random, 20_000);
     byte[] fresh = Trees.bytes(random, 20_000);
@@ -234,7 +240,7 @@ class FaultFsTest {
   }
 
   @Test
-  void bitsFlip() throws IOException {
+  void injectsTransientAndPermanentBitFlips() throws IOException {
     Path file = root.resolve("f");
     byte[] bytes = Trees.bytes(random, 9000);
     write(file, bytes, true);
@@ -257,7 +263,7 @@ class FaultFsTest {
   }
 
   @Test
-  void slowIsStillRight() throws IOException {
+  void slowOperationsReturnCorrectData() throws IOException {
     byte[] bytes = Trees.bytes(random, 9000);
     fs.inject(new Fault(Set.of(Action.values()), _ -> true, Effect.SLOW, 3));
     write(root.resolve("f"), bytes, true);
@@ -280,7 +286,7 @@ class FaultFsTest {
     while (fs.activity().faults() == 0) {
       Thread.onSpinWait();
     }
-    fs.dropCaches(); // does not hang with it
+    fs.dropCaches(); // must not block on the hung write
     assertFalse(writing.isDone());
     fs.heal();
     writing.get();
@@ -367,7 +373,7 @@ class FaultFsTest {
       assertEquals('1', child.getInputStream().read());
       try (FileChannel c = FileChannel.open(root.resolve("f"), READ, WRITE)) {
         FileLock lock = c.tryLock();
-        assertFalse(lock != null, "the child holds it");
+        assertFalse(lock != null, "the child holds the lock");
         ByteBuffer b = ByteBuffer.allocate(1);
         c.read(b, 7777);
         assertEquals(42, b.get(0));

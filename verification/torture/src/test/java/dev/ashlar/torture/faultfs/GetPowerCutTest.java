@@ -32,7 +32,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who removes a file from the cluster after a get has the only copy. */
+/**
+ * Files fetched by {@code get} must be durable, because the user may then delete them from the
+ * cluster.
+ */
 @Timeout(60)
 class GetPowerCutTest {
   private static final Attr DIRECTORY = attr(2, FileType.DIRECTORY, 0755);
@@ -44,7 +47,7 @@ class GetPowerCutTest {
     return new Attr(inode, type, mode, 0, 0, 1, 1, 1, 0, 0, 0, "");
   }
 
-  /** A directory /d with a file f of one byte. */
+  /** Returns a fake cluster with one file, /d/f, of one byte. */
   private static RemoteFiles cluster() {
     return (RemoteFiles)
         Proxy.newProxyInstance(
@@ -85,8 +88,8 @@ class GetPowerCutTest {
 
   @Test
   void fetchedFilesSurviveAPowerCut() throws IOException {
-    Optional<String> whyNot = FaultFs.unavailableReason();
-    assumeTrue(whyNot.isEmpty(), () -> "skipped: " + whyNot.orElse(""));
+    Optional<String> unavailable = FaultFs.unavailableReason();
+    assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Terminal terminal =
         new Terminal(
@@ -97,16 +100,16 @@ class GetPowerCutTest {
             false,
             false,
             Map.of());
-    List<String> complaints = new ArrayList<>();
+    List<String> errors = new ArrayList<>();
     try (FaultFs fs =
             FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"));
         Progress progress = Progress.start("get", terminal)) {
       Path root = fs.mountPoint();
       for (String source : List.of("/d/f", "/d")) {
-        try (Get get = new Get(cluster(), new Tasks(1, complaints::add), progress)) {
+        try (Get get = new Get(cluster(), new Tasks(1, errors::add), progress)) {
           get.copy(List.of(source), LocalDestination.of(root.toString()), source.equals("/d"));
         }
-        assertEquals(List.of(), complaints);
+        assertEquals(List.of(), errors);
         fs.powerCut(PowerCut.LOSE_ALL, new Random(1));
         fs.powerOn();
         assertEquals("x", Files.readString(root.resolve(source.equals("/d") ? "d/f" : "f")));

@@ -7,7 +7,7 @@ import java.nio.channels.FileLock;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Locks a file, changes it through memory, says so, and ends when its input does. */
+/** Locks a file, writes to it through mmap, prints "1", and exits when its input is closed. */
 final class MappingProcess {
   private MappingProcess() {}
 

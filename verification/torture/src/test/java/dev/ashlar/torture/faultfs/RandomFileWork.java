@@ -10,7 +10,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Random;
 
-/** Ordinary work with files, the same on any directory for the same seed. */
+/** Random file operations, which are the same in any directory for the same seed. */
 final class RandomFileWork {
   private static final int NAMES = 6;
   private final Path root;
@@ -26,22 +26,25 @@ final class RandomFileWork {
     return root.resolve(n < 2 ? "d" + n + "/f" + random.nextInt(3) : "f" + n);
   }
 
-  /** One step; what it needs and is not there is made or left out. */
+  /**
+   * Runs one operation. Creates missing parent directories, and skips an operation whose source is
+   * missing.
+   */
   void step() throws IOException {
     Path file = file();
-    int what = random.nextInt(12);
+    int choice = random.nextInt(12);
     Path other = file();
     long at = random.nextInt(40_000);
     byte[] bytes = Trees.bytes(random, 1 + random.nextInt(20_000));
     boolean sync = random.nextInt(3) == 0;
-    if (what < 6) {
+    if (choice < 6) {
       Files.createDirectories(file.getParent());
       try (FileChannel c =
           FileChannel.open(
               file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-        if (what == 0) {
+        if (choice == 0) {
           c.truncate(at);
-        } else if (what == 1) {
+        } else if (choice == 1) {
           c.write(ByteBuffer.wrap(bytes), c.size());
         } else {
           c.write(ByteBuffer.wrap(bytes), at);
@@ -50,20 +53,20 @@ final class RandomFileWork {
           c.force(false);
         }
       }
-    } else if (what == 6) {
+    } else if (choice == 6) {
       Files.deleteIfExists(file);
-    } else if (what == 7 && Files.exists(file) && !file.equals(other)) {
+    } else if (choice == 7 && Files.exists(file) && !file.equals(other)) {
       Files.createDirectories(other.getParent());
       Files.move(file, other, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
-    } else if (what == 8 && Files.exists(file)) {
+    } else if (choice == 8 && Files.exists(file)) {
       allocate(file, at, bytes.length);
-    } else if (what == 9) {
+    } else if (choice == 9) {
       Path from = root.resolve("d" + random.nextInt(3));
       Path to = root.resolve("d" + random.nextInt(3));
       if (Files.exists(from) && !Files.exists(to)) {
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
       }
-    } else if (what == 10) {
+    } else if (choice == 10) {
       unlinkedButOpen(root.resolve("gone"), bytes);
     } else if (sync) {
       try (FileChannel c = FileChannel.open(root, StandardOpenOption.READ)) {

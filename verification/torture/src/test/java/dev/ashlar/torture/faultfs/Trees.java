@@ -9,11 +9,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** Directory trees as values. */
+/** Captures directory trees as maps that can be compared. */
 final class Trees {
   private Trees() {}
 
-  /** Relative path to contents; "dir" for a directory. */
+  /** Maps each relative path to the file's length and checksum, or to "dir" for a directory. */
   static SortedMap<String, String> of(Path root) throws IOException {
     SortedMap<String, String> tree = new TreeMap<>();
     try (Stream<Path> files = Files.walk(root)) {

@@ -1,4 +1,4 @@
-/** Tests. */
+/** Tests of the fault-injecting file system. */
 @NullMarked
 package dev.ashlar.torture.faultfs;
 

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** The checker itself must accept what is right and refuse what is not. */
+/** The checker must accept linearizable histories and reject all others. */
 class LinearizabilityTest {
   private static final Output DONE = new Output.Done();
   private static final Output REFUSED = new Output.Refused();
@@ -81,8 +81,8 @@ class LinearizabilityTest {
   }
 
   /**
-   * Histories recorded from a real sequential object under random overlap are accepted; with one
-   * answer changed, most are not.
+   * Random overlapping histories of a sequential model are accepted. With one impossible read
+   * inserted, they are rejected.
    */
   @Test
   void agreesWithRandomHistories() {
@@ -92,12 +92,12 @@ class LinearizabilityTest {
     int refused = 0;
     int rounds = 60;
     for (int round = 0; round < rounds; round++) {
-      List<Operation<Input, Output>> h = recorded(random, 120);
+      List<Operation<Input, Output>> h = randomHistory(random, 120);
       assertEquals(Optional.empty(), Linearizability.violation(names, h), "seed " + seed);
-      int spoilt = random.nextInt(h.size());
-      Operation<Input, Output> op = h.get(spoilt);
+      int corrupted = random.nextInt(h.size());
+      Operation<Input, Output> op = h.get(corrupted);
       h.set(
-          spoilt,
+          corrupted,
           new Operation<>(
               op.client(), new Input.Read("a"), new Output.File(-1), op.called(), op.returned()));
       refused += Linearizability.violation(names, h).isPresent() ? 1 : 0;
@@ -106,7 +106,7 @@ class LinearizabilityTest {
   }
 
   /** Each operation takes effect at a random instant between call and return. */
-  private List<Operation<Input, Output>> recorded(Random random, int count) {
+  private List<Operation<Input, Output>> randomHistory(Random random, int count) {
     List<Operation<Input, Output>> h = new ArrayList<>();
     Map<String, Integer> state = names.initial();
     for (int i = 0; i < count; i++) {

@@ -1,4 +1,4 @@
-/** Tests. */
+/** Tests of the linearizability checker. */
 @NullMarked
 package dev.ashlar.torture.history;
 
