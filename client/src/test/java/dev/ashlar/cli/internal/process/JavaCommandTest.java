@@ -37,7 +37,7 @@ class JavaCommandTest {
     assertEquals(List.of(), commands.stream().filter(command -> !named.contains(command)).toList());
   }
 
-  /** The compiler says nothing if there is no such class, and a put takes a third more CPU. */
+  /** The JIT silently ignores a flag for a missing class, and a put then takes a third more CPU. */
   @Test
   void flagsNameTheLoopsOfTheCodec() throws Exception {
     List<String> command =
@@ -48,7 +48,7 @@ class JavaCommandTest {
     assertTrue(Class.forName("dev.ashlar.erasure.RowLoops").getName().startsWith(m.group(1)));
   }
 
-  /** Runs the script with a program in place of java that tells its arguments. */
+  /** Runs the script with a fake java that prints its arguments. */
   @Test
   void scriptMakesOnlyServersExitWhenOutOfMemory(@TempDir Path dir) throws Exception {
     Files.createDirectories(dir.resolve("bin"));
