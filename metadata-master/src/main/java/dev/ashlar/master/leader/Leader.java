@@ -93,6 +93,7 @@ public final class Leader {
       MasterIdentity identity,
       PauseDetector pauses,
       Runnable wakeUp,
+      RpcSender toMasters,
       RpcSender toServers)
       throws AshlarException {
     this.term = term;
@@ -105,7 +106,7 @@ public final class Leader {
     clusterClock =
         new ClusterClock(
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
-    MasterClocks masterClocks = new MasterClocks(toServers, clusterClock, clock);
+    MasterClocks masterClocks = new MasterClocks(toMasters, clusterClock, clock);
     Consumer<List<String>> askClocks =
         masters ->
             masterClocks.run(

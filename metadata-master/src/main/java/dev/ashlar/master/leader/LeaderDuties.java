@@ -47,7 +47,12 @@ record LeaderDuties(
     compensateForPause();
     JobBoard jobs = leader.jobs();
     jobs.runDuty("clock", leader.clock()::run);
-    jobs.runDuty("master-clocks", () -> askClocks.accept(masters));
+    jobs.runDuty(
+        "master-clocks",
+        Job.measured(
+            () -> askClocks.accept(masters),
+            () ->
+                List.of(new JobStatus.Count("clocks_known", leader.clock().offsets().getCount()))));
     jobs.runDuty("event-log", () -> leader.health().run(topology));
     jobs.runDuty(
         "traffic",

@@ -28,7 +28,8 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final MasterConfig config;
   private final MasterIdentity identity;
   private final Metadata metadata;
-  private final RpcSender serverSender;
+  private final RpcSender toMasters;
+  private final RpcSender toServers;
   private final World world;
   private final World.Signal wakeUps;
   private final PauseDetector pauseDetector;
@@ -38,8 +39,13 @@ public final class LeadershipMonitor implements AutoCloseable {
   private volatile @Nullable Leader leader;
 
   public LeadershipMonitor(
-      MasterConfig config, MasterIdentity identity, Metadata metadata, RpcSender serverSender) {
-    this.serverSender = serverSender;
+      MasterConfig config,
+      MasterIdentity identity,
+      Metadata metadata,
+      RpcSender toMasters,
+      RpcSender toServers) {
+    this.toMasters = toMasters;
+    this.toServers = toServers;
     this.config = config;
     this.identity = identity;
     this.metadata = metadata;
@@ -110,7 +116,15 @@ public final class LeadershipMonitor implements AutoCloseable {
     }
     if (isLeader && leader == null) {
       leader =
-          new Leader(term, metadata, config, identity, pauseDetector, wakeUps::raise, serverSender);
+          new Leader(
+              term,
+              metadata,
+              config,
+              identity,
+              pauseDetector,
+              wakeUps::raise,
+              toMasters,
+              toServers);
       LOG.info("Master {} became the leader in term {}", config.name(), term);
       return true;
     }

@@ -43,10 +43,18 @@ public final class EmbeddedMaster implements AutoCloseable {
    * @param replicator ownership passes to this master
    * @param store the store that the replicator applies to; the caller closes it
    */
-  public void begin(Replicator replicator, KeyValueStore store, RpcSender toServers) {
+  public void begin(Replicator replicator, KeyValueStore store, RpcSender network) {
     node =
         MasterNode.of(
-            config, identity, replicator, store, EmbeddedMaster::noPeers, toServers, world, null);
+            config,
+            identity,
+            replicator,
+            store,
+            EmbeddedMaster::noPeers,
+            network,
+            network,
+            world,
+            null);
   }
 
   private static Introduced noPeers(String address, long incarnation) throws AshlarException {

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,11 @@ final class MasterClient implements AutoCloseable {
   MasterClient(String name, @Nullable Credentials credentials) {
     this.name = name;
     client = new RpcClient(name, Role.MASTER, credentials);
+  }
+
+  /** For requests that must not block. */
+  RpcSender sender() {
+    return client;
   }
 
   Introduced introduce(String address, long incarnation) throws AshlarException {

@@ -86,6 +86,7 @@ record MasterNode(
               replicator,
               replicator.store(),
               others::introduce,
+              others.sender(),
               toServers,
               RealWorld.INSTANCE,
               state.applied());
@@ -114,6 +115,7 @@ record MasterNode(
       Replicator replicator,
       KeyValueStore store,
       MasterAdministration.PeerClient others,
+      RpcSender toMasters,
       RpcSender toServers,
       World world,
       @Nullable AppliedChanges applied) {
@@ -122,7 +124,7 @@ record MasterNode(
         identity,
         replicator,
         metadata,
-        new LeadershipMonitor(config, identity, metadata, toServers),
+        new LeadershipMonitor(config, identity, metadata, toMasters, toServers),
         new ClusterStatusBuilder(config, metadata),
         new MasterAdministration(config, metadata, others),
         new BackupSource(store));

@@ -48,6 +48,7 @@ final class DeposedLeaderTest {
             new MasterIdentity("m1", 1, "", List.of(), false, false),
             new PauseDetector(System::nanoTime),
             () -> {},
+            new NoChunkServers(),
             new NoChunkServers());
     Command stage = new Command.Stage(77, 0644, 0, 0, "", 1, new long[0]);
     assertEquals(ErrorCode.NOT_FOUND, refusal(leader, stage), "there is no inode 77");

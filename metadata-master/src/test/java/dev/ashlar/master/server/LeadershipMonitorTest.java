@@ -42,6 +42,7 @@ final class LeadershipMonitorTest {
             MasterConfig.of("m1", Path.of("unused"), "c:1", "r:1", List.of(me)),
             new MasterIdentity("m1", 1, "", List.of(), false, false),
             new Metadata(log, store, RealWorld.INSTANCE),
+            new NoChunkServers(),
             new NoChunkServers())) {
       TestCluster.await("duties after the error", () -> asked.get() > 2);
       term = 2;

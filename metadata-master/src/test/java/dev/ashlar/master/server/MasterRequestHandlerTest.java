@@ -85,6 +85,7 @@ final class MasterRequestHandlerTest {
                   throw new AshlarException(ErrorCode.UNAVAILABLE, "there is no other");
                 },
                 new NoChunkServers(),
+                new NoChunkServers(),
                 RealWorld.INSTANCE,
                 null)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);

@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import static dev.ashlar.testing.Records.with;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -11,8 +12,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -66,6 +70,19 @@ final class MasterServerTest {
       TestCluster.await(
           "the returned master to catch up", () -> c.server(leader).appliedIndex() >= applied);
       assertEquals(List.of(), c.fatal);
+    }
+  }
+
+  @Test
+  void leaderLearnsTheClocksOfTheOtherMasters() throws Exception {
+    try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
+      TestCluster.await(
+          "two clocks",
+          () ->
+              ((MonitorReply.Jobs) assertDoesNotThrow(() -> c.call(new MonitorRequest.ListJobs())))
+                  .jobs().stream()
+                      .anyMatch(
+                          job -> job.progress().contains(new JobStatus.Count("clocks_known", 2))));
     }
   }
 
