@@ -59,9 +59,9 @@ record SnapshotCase(
    */
   private void measure() throws IOException {
     var _ = liveRates(); // a warm-up
-    Map<String, Double> before = liveRates();
+    Map<String, List<Double>> before = liveRates();
     takeSnapshots();
-    Map<String, Double> with = liveRates();
+    Map<String, List<Double>> with = liveRates();
     sendAllAndChanges();
     for (TreeReply.Snapshot snapshot : fs.snapshots().list(tree.root())) {
       fs.snapshots().delete(tree.root(), snapshot.name());
@@ -70,27 +70,31 @@ record SnapshotCase(
         .forEach((name, after) ->
             out.accept(
                 compare(
-                    name, before.getOrDefault(name, 0.0), with.getOrDefault(name, 0.0), after)));
+                    name,
+                    Parallel.median(before.getOrDefault(name, after)),
+                    with.getOrDefault(name, after),
+                    Parallel.median(after))));
   }
 
-  private static Result compare(String name, double before, double with, double after) {
+  private static Result compare(String name, double before, List<Double> rounds, double after) {
+    double with = Parallel.median(rounds);
     return Result.of(name)
         .with("before-per-s", before)
         .with("with-snapshots-per-s", with)
+        .with("min", Collections.min(rounds))
+        .with("max", Collections.max(rounds))
         .with("after-per-s", after)
         .with("%-of-no-snapshots", 100 * with / Math.max(before, after));
   }
 
-  /** The median rate of each operation over all rounds. */
-  private Map<String, Double> liveRates() throws IOException {
+  /** The rates of each operation in all rounds. */
+  private Map<String, List<Double>> liveRates() throws IOException {
     Map<String, List<Double>> rates = new LinkedHashMap<>();
     for (int round = 0; round < settings.repeat(); round++) {
       liveRound((name, times) ->
           rates.computeIfAbsent(name, _ -> new ArrayList<>()).add(times.perSecond()));
     }
-    Map<String, Double> medians = new LinkedHashMap<>();
-    rates.forEach((name, all) -> medians.put(name, Parallel.median(all)));
-    return medians;
+    return rates;
   }
 
   /**
@@ -127,10 +131,12 @@ record SnapshotCase(
     out.accept(
         Result.of("snapshot of " + SMALL_TREE_FILES + " files")
             .with("p50-ms", Parallel.median(smallMs))
+            .with("min-ms", Collections.min(smallMs))
             .with("max-ms", Collections.max(smallMs)));
     out.accept(
         Result.of("snapshot of all files")
             .with("p50-ms", Parallel.median(largeMs))
+            .with("min-ms", Collections.min(largeMs))
             .with("max-ms", Collections.max(largeMs)));
   }
 
