@@ -71,7 +71,7 @@ public final class MaskedChunk {
     }
   }
 
-  /** Makes the checks of a reader: the writer's CRCs, and the committed root of a whole block. */
+  /** Verifies slices as a reader would: against their CRCs, and a whole block against its root. */
   public boolean isIntact(int block, long from, long to, ByteBuffer stored, int[] crcs) {
     return stored.remaining() == to - from
         && Arrays.equals(Checksums.slices(stored), crcs)

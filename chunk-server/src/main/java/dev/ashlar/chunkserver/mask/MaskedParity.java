@@ -72,7 +72,7 @@ public record MaskedParity(
     return Arrays.copyOf(shards, code.dataShards());
   }
 
-  /** The first k verified blocks. */
+  /** Reads a range of the first k blocks that answer with verified bytes. */
   private Map<Integer, byte[]> fetch(long from, int length) throws AshlarException {
     Sources sources = new Sources(code);
     for (int i = 0; i < code.totalShards(); i++) {
@@ -111,7 +111,7 @@ public record MaskedParity(
     }
   }
 
-  /** Pads a block that ends early with zeros. */
+  /** Reads a range of a block, padded with zeros past the block's end. */
   private CompletableFuture<Optional<byte[]>> read(int block, long from, int length) {
     int stored = Math.clamp(chunk.blockLength(block) - from, 0, length);
     BlockPlace place = chunk.place(block);

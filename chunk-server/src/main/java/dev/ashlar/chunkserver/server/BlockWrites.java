@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
  * completes them.
  */
 record BlockWrites(TokenVerifier gate, DiskSet disks, ClientLoad load) {
-  /** The payload must stay valid until the result is complete. */
+  /** Starts a write. The payload must stay valid until the result is complete. */
   CompletableFuture<? extends ChunkReply> write(ChunkRequest.WriteBlock w, ByteBuf payload)
       throws AshlarException {
     ServedDisk disk = admitWrite(w.block(), w.disk(), w.group(), w.token());

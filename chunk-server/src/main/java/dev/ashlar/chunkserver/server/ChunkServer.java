@@ -203,7 +203,7 @@ public final class ChunkServer implements AutoCloseable {
     }
   }
 
-  /** Debian's /etc/hosts maps the machine's own name to 127.0.1.1. */
+  /** Warns if the listen name is loopback here. Debian maps the host's name to 127.0.1.1. */
   private void warnIfNameIsLoopback() {
     if (!address.isUnresolved()
         && address.getAddress().isLoopbackAddress()

@@ -35,7 +35,7 @@ public record ChunkServerConfig(
     int reportBlocks,
     String host) {
 
-  /** About half a megabyte. */
+  /** The default number of blocks in one report, which then takes about half a megabyte. */
   public static final int REPORT_BLOCKS = 20_000;
 
   /**

@@ -19,10 +19,10 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class DirectReads {
-  /** The set takes up to 1 MiB. */
+  /** The size of the hash, so that the set of recent reads takes at most 1 MiB. */
   private static final int HASH_BITS = 23;
 
-  /** Reads of at least 128 GiB. By then, 3 % of first reads are mistaken for repeated ones. */
+  /** The set is cleared after this many reads (at least 128 GiB), at 3 % false positives. */
   private static final int MAX_REMEMBERED = 1 << 18;
 
   private static final long MIX = 0x9E3779B97F4A7C15L;

@@ -78,7 +78,7 @@ final class DiskMonitor {
     name = server + "-disk-" + DiskName.id(disk.id());
   }
 
-  /** Starts at the wall clock but is never set back, which would delay a scrub. */
+  /** A clock that starts at the wall clock but never goes back, which would delay a scrub. */
   static LongSupplier steadyClockMs(World world) {
     long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
     return () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime());

@@ -58,7 +58,7 @@ final class DiskSet implements AutoCloseable {
   /** The disks in service. Append-only, so that callers can identify new disks by position. */
   private final List<ServedDisk> disks = new CopyOnWriteArrayList<>();
 
-  /** Not in service: they could not be opened, or are not open yet. */
+  /** The disks that are not in service, because they failed to open or are still opening. */
   private final List<Opening> openings = new CopyOnWriteArrayList<>();
 
   private volatile long cluster;

@@ -19,7 +19,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 record JournalRequests(TokenVerifier gate, DiskSet disks) {
-  /** The payload must stay valid until the result is complete. */
+  /** Starts a request. The payload must stay valid until the result is complete. */
   CompletableFuture<? extends ChunkReply> start(ReplicaRequest request, ByteBuf payload)
       throws AshlarException {
     BlockToken token = request.token();

@@ -79,9 +79,8 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
   }
 
   /**
-   * Verified sources gave a block that differs from the committed one, so some parity was written
-   * wrongly: a source, or the block itself. A result that matches the committed root proves that
-   * the sources are right.
+   * Retries with other sources after verified ones decoded to a wrong block, which means that some
+   * parity was written wrongly. A result that matches the committed root proves its sources right.
    */
   private long rebuildDespiteWrongParity(RebuildPlan plan, AshlarException failure)
       throws AshlarException {

@@ -83,7 +83,7 @@ record MaskedRead(MaskedChunk chunk, ChunkRequest.ReadBlock stored) {
     }
   }
 
-  /** Waits for other servers. */
+  /** Replies with masked parity. Blocks while it reads from other servers. */
   void replyWithParity(RpcRequest request, RpcSender servers, World world) throws AshlarException {
     ByteBuf parity = PooledByteBufAllocator.DEFAULT.directBuffer((int) (to() - from()));
     try {

@@ -16,7 +16,7 @@ final class ParityWorker {
   private static final Logger LOG = LoggerFactory.getLogger(ParityWorker.class);
   private static final long POLL_MS = 2_000;
 
-  /** After a bug, or an answer from a leader that is too old to locate chunks. */
+  /** The retry delay after a bug, or if the leader's release is too old to locate chunks. */
   private static final long LONG_RETRY_MS = 60_000;
 
   private static final long STOP_MS = 5_000;

@@ -14,7 +14,7 @@ import org.jspecify.annotations.NullMarked;
 /** Measures the bytes that clients ask this server to read and write. */
 @NullMarked
 final class TrafficMeter {
-  /** Heartbeats are much more frequent than this during a rebuild. */
+  /** The minimum interval between reports. Heartbeats are far more frequent during a rebuild. */
   private static final long MIN_INTERVAL_MS = 900;
 
   private final String server;
@@ -31,8 +31,8 @@ final class TrafficMeter {
   }
 
   /**
-   * Thread-safe. Rebuilds and scrubs, which use a token for all chunks, do not count. Nor do the
-   * folds of journals, which ask for much more than a record has.
+   * Counts client traffic; thread-safe. It skips rebuilds and scrubs, which use a token for all
+   * chunks, and journal folds, which request far more bytes than a record has.
    */
   void count(Message request, int payloadBytes) {
     if (payloadBytes > 0) {

@@ -11,10 +11,7 @@ import java.util.function.Function;
  * small stripe. Thread-safe.
  */
 final class PlanCache {
-  /**
-   * Every loss pattern of rs-6-3 rebuilt whole (84 of exactly three), and the usual ones of wider
-   * codes.
-   */
+  /** Fits all 84 three-shard losses of rs-6-3, and the usual losses of wider codes. */
   static final int CAPACITY = 256;
 
   private final ReentrantLock lock = new ReentrantLock();

@@ -31,7 +31,7 @@ final class SpeedTest {
       MemorySegment[] sources = segments(arena, product.sources());
       MemorySegment[] targets = segments(arena, product.targets());
       Transform reference = Kernels.scalar().compile(product);
-      // The reference may be uncompiled too. Boxed code is slower than a byte product a nanosecond.
+      // The reference may be uncompiled too, so also require under 1 ns per byte product.
       long boxedNanos = (long) BYTES * product.sources() * product.targets() / 2;
       long start = System.nanoTime();
       for (long pause = FIRST_PAUSE_NANOS;

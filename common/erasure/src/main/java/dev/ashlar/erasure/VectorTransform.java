@@ -76,7 +76,7 @@ final class VectorTransform implements Transform {
     return addresses;
   }
 
-  /** {@code length} is a multiple of a step. */
+  /** Runs all passes. {@code length} must be a multiple of {@link Pass#STEP_BYTES}. */
   private void multiply(long[] sources, long[] targets, long length) {
     try {
       for (long offset = 0; offset < length; offset += BLOCK_BYTES) {

@@ -19,14 +19,14 @@ import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Passes the messages of a channel to one thread, and stops reading while that is behind. */
+/** Passes a channel's messages to one thread, and pauses reading while that thread is behind. */
 @NullMarked
 final class Connection extends ChannelInboundHandlerAdapter {
 
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
   private static final int MAX_PIPELINED = 32;
 
-  /** What a message counts for at least, since it keeps a whole buffer. */
+  /** The minimum size charged for a queued message, since each keeps a whole buffer alive. */
   private static final int MIN_WEIGHT = 2 << 10;
 
   private final Channel channel;

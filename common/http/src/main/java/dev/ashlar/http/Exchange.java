@@ -29,7 +29,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** One request and its response. For the thread of its connection. */
+/** One request and its response. Used only by the thread of its connection. */
 @NullMarked
 public final class Exchange implements Body, AutoCloseable {
   public static final int DEFAULT_READ_AHEAD = 64 << 10;
@@ -37,10 +37,10 @@ public final class Exchange implements Body, AutoCloseable {
   /** How long an unwanted body is discarded, because many clients read nothing while they send. */
   private static final Duration LINGER = Duration.ofSeconds(10);
 
-  /** Waits for the body add up to this before they count as a stall. */
+  /** The total time spent waiting for the body after which the client counts as stalled. */
   private static final long STALL_NS = Duration.ofMillis(500).toNanos();
 
-  /** Frees what a request should not keep while its client is slow. */
+  /** Releases resources that a request should not hold while its client is slow. */
   @FunctionalInterface
   public interface StallListener {
     void stalled() throws IOException;
@@ -91,7 +91,7 @@ public final class Exchange implements Body, AutoCloseable {
     stallListener = listener;
   }
 
-  /** The first call tells a waiting client to send the body. */
+  /** Returns the next part of the body. The first call sends 100 Continue if it is expected. */
   @Override
   public @Nullable ByteBuffer next() throws IOException {
     if (continueDue) {
@@ -129,7 +129,7 @@ public final class Exchange implements Body, AutoCloseable {
     return responded;
   }
 
-  /** Sends a whole response. That to HEAD has the headers as they are given. */
+  /** Sends a whole response. For HEAD, it sends no body and keeps the given Content-Length. */
   public void respond(HttpResponseStatus status, HttpHeaders headers, byte[] body)
       throws IOException {
     boolean head = request.method().equals(HttpMethod.HEAD);
@@ -145,13 +145,13 @@ public final class Exchange implements Body, AutoCloseable {
                     HttpVersion.HTTP_1_1, status, bytes, headers, EmptyHttpHeaders.INSTANCE))));
   }
 
-  /** Starts a response whose headers have its length. {@link #write} sends the body. */
+  /** Starts a response whose headers include Content-Length. {@link #write} sends the body. */
   public void begin(HttpResponseStatus status, HttpHeaders headers) {
     prepare(headers);
     channel.write(new DefaultHttpResponse(HttpVersion.HTTP_1_1, status, headers));
   }
 
-  /** Returns when the buffers are no longer needed. */
+  /** Sends a part of the body, and returns once the buffers are no longer needed. */
   public void write(List<ByteBuffer> buffers, boolean last) throws IOException {
     List<ChannelFuture> writes = new ArrayList<>();
     for (ByteBuffer buffer : buffers) {

@@ -76,7 +76,7 @@ public final class HttpServer implements AutoCloseable {
     this.tls = tls;
     this.handler = handler;
     places = new Semaphore(limits.connections);
-    // Not epoll: when a client hangs up, it reads all that the socket holds, whatever the limit.
+    // NIO, not epoll, which ignores the read limit and drains the socket when a client hangs up.
     loops =
         new MultiThreadIoEventLoopGroup(
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8),
@@ -139,7 +139,7 @@ public final class HttpServer implements AutoCloseable {
     thread.start();
   }
 
-  /** Gives the requests in progress a few seconds to finish. */
+  /** Stops the server, giving the requests in progress a few seconds to finish. */
   @Override
   public void close() {
     listener.close().awaitUninterruptibly(STOP_TIMEOUT.toMillis());

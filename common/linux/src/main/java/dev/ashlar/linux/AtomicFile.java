@@ -13,7 +13,7 @@ import java.nio.file.StandardCopyOption;
 
 /**
  * Replaces files so that a crash leaves the old or the new content. Each method returns once the
- * content and the name are on media.
+ * content and the name are durable.
  */
 public final class AtomicFile {
   private AtomicFile() {}
@@ -30,7 +30,7 @@ public final class AtomicFile {
     rename(fresh, file);
   }
 
-  /** Replaces a file with a complete one of the same directory, which the caller has written. */
+  /** Replaces a file with a finished one that the caller has written in the same directory. */
   public static void install(Path fresh, Path file) throws IOException {
     LocalFiles.sync(fresh);
     rename(fresh, file);

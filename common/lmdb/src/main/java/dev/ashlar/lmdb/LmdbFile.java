@@ -119,16 +119,13 @@ public final class LmdbFile implements Closeable {
 
   private final Path path;
 
-  /** Not a channel, which the interrupt of one reader would close for all. */
+  /** Not a FileChannel, because interrupting one reader would close it for all. */
   private final RandomAccessFile file;
 
   /** Empty if the file is not mapped; pages are then read one by one. */
   private MemorySegment mapped = MemorySegment.NULL;
 
-  /**
-   * The pages that are free or have been walked. A damaged pointer to one would find valid
-   * checksums.
-   */
+  /** The pages that are free or already visited. Checksums cannot detect a bad pointer to one. */
   private final BitSet taken = new BitSet();
 
   private int pageBytes;
@@ -270,7 +267,7 @@ public final class LmdbFile implements Closeable {
 
   /**
    * Checks a single page. It visits the entries of a leaf, and returns the children of a branch.
-   * Without a count of all entries, a lost one shows only in that the nodes do not fill the page.
+   * With no total count to compare, a lost entry is detected only as a gap in the page.
    */
   public List<Page> probe(Page page, Visitor visitor) throws IOException {
     return read(page, false, visitor);
@@ -278,7 +275,7 @@ public final class LmdbFile implements Closeable {
 
   private List<Page> read(Page page, boolean walking, Visitor visitor) throws IOException {
     boolean leaf = page.height == 0;
-    ByteBuffer bytes = firstOf(page.number, 1, leaf ? LEAF : BRANCH, walking);
+    ByteBuffer bytes = readRun(page.number, 1, leaf ? LEAF : BRANCH, walking);
     int lower = bytes.getChar(FREE_SPACE_START);
     int upper = bytes.getChar(FREE_SPACE_END);
     int count = (lower - HEADER) / 2;
@@ -329,7 +326,7 @@ public final class LmdbFile implements Closeable {
     return children;
   }
 
-  /** The main tree has only tables, and no other has any. */
+  /** Entries of the main tree must describe tables, and those of other trees must not. */
   @SuppressWarnings("ReferenceEquality") // a table may have any name
   private boolean isValidEntry(Tree tree, int flags, long length) {
     return tree == main ? flags == SUB_DATA && length == TREE_BYTES : (flags & ~BIG_DATA) == 0;
@@ -349,7 +346,7 @@ public final class LmdbFile implements Closeable {
 
   private byte[] overflow(long number, long length, boolean walking) throws IOException {
     long count = Math.ceilDiv(HEADER + length, pageBytes);
-    ByteBuffer head = firstOf(number, count, OVERFLOW, walking);
+    ByteBuffer head = readRun(number, count, OVERFLOW, walking);
     if (length > Integer.MAX_VALUE - HEADER || head.getInt(OVERFLOW_PAGES) < count) {
       throw damaged(number);
     }
@@ -357,10 +354,10 @@ public final class LmdbFile implements Closeable {
   }
 
   /**
-   * Reads the first of a run of pages that are referred to, and so must exist, be in use and be of
+   * Reads the first of a run of referenced pages, and checks that they exist, are in use and have
    * this kind.
    */
-  private ByteBuffer firstOf(long number, long count, int kind, boolean walking)
+  private ByteBuffer readRun(long number, long count, int kind, boolean walking)
       throws IOException {
     if (number < 2 || number > Math.min(pages, lastPage + 1) - count) {
       throw new Damaged(

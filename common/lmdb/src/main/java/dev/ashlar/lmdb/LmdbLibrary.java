@@ -16,12 +16,12 @@ public final class LmdbLibrary {
 
   private static final String EXTRACT_TO = "lmdbjava.extract.dir";
 
-  /** The same for the native part of JNR, through which lmdbjava calls LMDB. */
+  /** The directory into which JNR, through which lmdbjava calls LMDB, unpacks its native part. */
   private static final String EXTRACT_JNR_TO = "jffi.extract.dir";
 
   private static boolean loaded;
 
-  /** A class that failed to initialize cannot be tried again, and would not repeat the reason. */
+  /** The first failure, kept because a class that failed to initialize hides the reason later. */
   private static @Nullable String failure;
 
   private LmdbLibrary() {}

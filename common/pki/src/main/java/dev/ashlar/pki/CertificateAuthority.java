@@ -153,8 +153,8 @@ public final class CertificateAuthority {
   }
 
   /**
-   * The validity in whole days that these credentials were issued with. It is the default if the
-   * end of a CA has cut it short.
+   * The validity in whole days that these credentials were issued with. Returns the default if the
+   * CA's own expiry shortened it.
    */
   public Duration term(Credentials credentials) {
     PeerIdentity identity = credentials.identity();

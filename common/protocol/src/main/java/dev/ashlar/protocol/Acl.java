@@ -34,7 +34,7 @@ public record Acl(List<Acl.Entry> entries) {
   private static final int MASK = 16;
   private static final int OTHER = 32;
 
-  /** The tags in hexadecimal, in the order that a list must have. A named entry needs a mask. */
+  /** The valid order of tags, in hexadecimal. A named entry requires a mask. */
   private static final Pattern ORDER = Pattern.compile("1,(4,|(2,)*4,(8,)*10,)20");
 
   /** The permissions of one user, group or class. Only a named user or group has an id. */

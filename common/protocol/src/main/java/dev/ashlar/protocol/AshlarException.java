@@ -16,7 +16,7 @@ public final class AshlarException extends IOException {
     explanation = null;
   }
 
-  /** Takes over the reason of a cause that has the same code. */
+  /** Inherits the reason of a cause that has the same code. */
   public AshlarException(ErrorCode code, String message, Throwable cause) {
     super(message, cause);
     this.code = code;
@@ -43,7 +43,7 @@ public final class AshlarException extends IOException {
     return explain().reason();
   }
 
-  /** What the {@link #reason} refers to; empty for most. */
+  /** The detail that the {@link #reason} refers to; empty for most reasons. */
   public String argument() {
     return explain().argument();
   }

@@ -57,7 +57,7 @@ public final class FeatureLevel {
   /** A client lease can lapse and be resumed. */
   public static final int GRACE_PERIODS = 4;
 
-  /** A mount's queries report links, allocated bytes and deleted files, and spare its journals. */
+  /** A mount's queries report links, allocated bytes and deleted files, and fold no journals. */
   public static final int NODE_QUERIES = 4;
 
   /** ACLs, supplementary groups, the rights of open files, and the clearing of privileges. */
@@ -90,10 +90,10 @@ public final class FeatureLevel {
   /** The masters find the clones of a file, so that streams can refer to them. */
   public static final int CLONE_STREAMS = 5;
 
-  /** No snapshot freezes a part of a transfer. */
+  /** Snapshots cannot capture an unfinished receive. */
   public static final int RECEIVE_FENCE = 5;
 
-  /** The log's time goes back after a leader's clock was ahead. */
+  /** The log's time can be set back after a leader's clock was ahead. */
   public static final int CLOCK_RECOVERY = 5;
 
   /** Schedules have a retention and a lock, and belong to one volume rather than to its name. */

@@ -3,16 +3,16 @@ package dev.ashlar.protocol;
 import java.util.Optional;
 
 /**
- * Stand-ins for a policy while too few disks are reachable for it. Their blocks are one cell
- * shorter than the largest, as in {@code rs-3-3-64k-8128k}. That marks their placement groups for
- * the masters, and every release can read them.
+ * Narrower codes that replace a policy while too few disks are reachable for it. Their blocks are
+ * one cell shorter than the largest, as in {@code rs-3-3-64k-8128k}. That marks their placement
+ * groups for the masters, and every release can read them.
  */
 public final class NarrowPolicy {
   private static final String OFFER = "Writes are only possible with the narrower code ";
 
   private NarrowPolicy() {}
 
-  /** The stand-in for a policy that has so many data and parity blocks. */
+  /** The narrow code with {@code k} data and {@code m} parity blocks that replaces a policy. */
   public static Policy of(Policy policy, int k, int m) {
     Policy.Kind kind = k == 1 ? Policy.Kind.MIRROR : policy.kind();
     return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy));

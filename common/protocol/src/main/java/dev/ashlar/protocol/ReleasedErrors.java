@@ -6,8 +6,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds the reason of an error that has none, as those of releases before 0.5.0. The clients of
- * these releases know an error by the same sentences, so the masters must keep them.
+ * Derives the reason of an error from its message, for peers before 0.5.0, which send no reason.
+ * Clients of those releases match the same messages, so the masters must not reword them.
  */
 final class ReleasedErrors {
   record Explanation(ErrorReason reason, String argument) {}

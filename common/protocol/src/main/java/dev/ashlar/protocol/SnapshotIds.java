@@ -11,7 +11,7 @@ public final class SnapshotIds {
   /** The unlisted entry through which a directory shows its snapshots. */
   public static final String DIRECTORY = ".snapshots";
 
-  /** Snapshots have the slots from 1 to this. */
+  /** The highest slot of a snapshot. Slots start at 1. */
   public static final int MAX_SLOT = 0x7ffe;
 
   /** The slot of the {@link #DIRECTORY} of a directory. */

@@ -144,7 +144,7 @@ public final class BackupSource implements AutoCloseable {
     return new BackupPage(info, number, rows, bytes[0] < PAGE_BYTES);
   }
 
-  /** The pending task also keeps the thread alive. */
+  /** Schedules the next check for idle backups, which also keeps the thread alive. */
   private void closeIdleLater() {
     var _ =
         thread.schedule(

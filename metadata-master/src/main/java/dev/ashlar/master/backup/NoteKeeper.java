@@ -18,8 +18,8 @@ import java.util.TreeSet;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The content of the {@link RecoveryNotes}: the union of what the disks had and what has happened
- * since. For one thread at a time.
+ * The content of the {@link RecoveryNotes}: the notes read from the disks, merged with all later
+ * events. For one thread at a time.
  */
 @NullMarked
 final class NoteKeeper {
@@ -39,7 +39,7 @@ final class NoteKeeper {
   /** No backup has an inode with this number or a higher one. */
   private long nextInode;
 
-  /** Counts the changes of the content. */
+  /** Increases with each change of the notes. */
   private long version;
 
   long version() {
@@ -83,7 +83,7 @@ final class NoteKeeper {
     }
   }
 
-  /** An inode that changes again is noted again only after the next backup. */
+  /** Records a changed inode, at most once per backup. */
   private void change(long inode, long timeMs) {
     long notedMs = changesMs.getOrDefault(inode, 0L);
     if (notedMs == 0 && changesMs.size() == MAX_CHANGES) {
@@ -101,7 +101,7 @@ final class NoteKeeper {
     }
   }
 
-  /** Adds what the metadata has, and forgets the changes that no pinned backup lacks. */
+  /** Records new revocations, key removals and changes, and drops those older than all backups. */
   void update(Tables t, AppliedChanges.Batch applied) {
     SecurityReply.Revocations revoked = RevocationTable.list(t, revocationDigest);
     revocationDigest = revoked.digest();

@@ -46,7 +46,7 @@ public final class RecoveryNotesService {
   private static final int MAX_COPIES = 5;
   private static final int MAX_REQUESTS = 64;
 
-  /** A disk spends at most a tenth of its time on long notes, or on failures. */
+  /** After a write, a disk pauses for this many times the write's duration. */
   private static final int PAUSE_FACTOR = 10;
 
   private static final class Copy {
@@ -131,7 +131,7 @@ public final class RecoveryNotesService {
     }
   }
 
-  /** One disk in each of the first failure domains, and others if those are few. */
+  /** Chooses one disk per failure domain, and further disks if there are too few domains. */
   private static List<Long> choose(Topology topology, List<Long> disks) {
     Set<String> domains = new HashSet<>();
     List<Long> spread = disks.stream().filter(disk -> domains.add(topology.domain(disk))).toList();

@@ -49,7 +49,7 @@ public final class RestoredDirectory {
     }
   }
 
-  /** Where a backup may wait for its restore. The caller deletes it. */
+  /** A temporary file for a backup that is about to be restored. The caller deletes it. */
   public static Path scratchFile(Path dir) throws IOException {
     return Files.createDirectories(dir).resolve(DOWNLOAD);
   }

@@ -50,7 +50,7 @@ public final class DiskAdmission {
   public interface SiteStore {
     @Nullable DiskSite get(String server, String path);
 
-    /** Does not wait and may have no effect: it is repeated until {@link #get} agrees. */
+    /** Does not wait and may have no effect, so callers repeat it until {@link #get} agrees. */
     void put(DiskSite site);
   }
 
@@ -199,7 +199,7 @@ public final class DiskAdmission {
         > tolerance(group.policy());
   }
 
-  /** A single disk can be replaced even under a policy without redundancy. */
+  /** The number of disk losses that a policy survives, but at least 1, so one can be replaced. */
   private static int tolerance(String policy) {
     return Math.max(1, Policy.parse(policy).m());
   }
@@ -216,7 +216,7 @@ public final class DiskAdmission {
     if (known != null) {
       return known;
     }
-    // Nothing was recorded: go by the registered disks, and by the previous leader's decision.
+    // No site was recorded: use the registered disks and the previous leader's decision.
     long disk =
         topology.disks().values().stream()
             .filter(d -> d.server().equals(server) && d.path().equals(path.path()))

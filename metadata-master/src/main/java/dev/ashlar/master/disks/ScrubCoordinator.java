@@ -85,7 +85,7 @@ public final class ScrubCoordinator {
             group.policy(), ChunkLocator.forReading(0, row, group, view, background, false));
   }
 
-  /** The chunk servers run the scrub, and their heartbeats make up its status as a job. */
+  /** The scrub's status as a job, built from the heartbeats of the chunk servers that run it. */
   public JobStatus job(Topology topology) {
     List<ScrubReport> disks =
         status(topology).disks().stream()

@@ -181,8 +181,8 @@ final class GroupPlan {
 
   /**
    * Replacements are dropped one at a time, because a chunk may be able to spare either but not
-   * both. One that is gone is dropped even with last copies on it, if other chunks can then be
-   * rebuilt; if it returns, those copies are kept and used.
+   * both. A lost one is dropped even if it holds the only copy of some blocks, provided that other
+   * chunks can then be rebuilt; if it returns, those copies are kept and used.
    */
   private boolean mayDrop(int slot) {
     if (health.counts.replaced()[slot] == 0) {

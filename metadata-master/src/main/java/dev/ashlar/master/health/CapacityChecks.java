@@ -43,7 +43,7 @@ public final class CapacityChecks {
     return reasons;
   }
 
-  /** Names the holders of the space once. Mounts and NBD can only report an error number. */
+  /** Adds what uses the space to the capacity warning, as mounts and NBD report only an errno. */
   public static void explain(List<HealthReason> reasons, Supplier<String> holders) {
     for (int i = 0; i < reasons.size(); i++) {
       HealthReason r = reasons.get(i);

@@ -26,7 +26,7 @@ public final class JobBoard {
   private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
 
-  /** The shares move on, because a process may reach the leader but not the chunk servers. */
+  /** The shares rotate, because a process may reach the leader but not the chunk servers. */
   private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
 
   private static final int MAX_SENDERS = 64;
@@ -81,8 +81,8 @@ public final class JobBoard {
   }
 
   /**
-   * The primary is at first the leader's own process. It changes only when it falls silent, so that
-   * a process that keeps crashing cannot take the jobs back.
+   * Records a process's heartbeat and returns its share. The primary starts as the leader's own
+   * process, and changes only if it falls silent, so a crash-looping one cannot take the jobs back.
    */
   public synchronized Share checkIn(CheckIn worker) {
     String name = name(worker.master());
@@ -161,7 +161,7 @@ public final class JobBoard {
     gateways.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
   }
 
-  /** Any client without limits can send a report, so its text is cut and made printable. */
+  /** Truncates and sanitizes a report, because any unrestricted client can send one. */
   private static ReportJob bounded(ReportJob job) {
     JobStatus s = job.status();
     List<JobStatus.Count> progress =

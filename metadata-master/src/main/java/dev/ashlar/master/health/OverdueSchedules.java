@@ -18,15 +18,15 @@ import java.util.Map;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Finds the schedules that lack their last snapshot, whatever the job that takes it reports.
- * Thread-safe.
+ * Finds the schedules whose latest snapshot is missing, regardless of the status of the job that
+ * takes it. Thread-safe.
  */
 @NullMarked
 public final class OverdueSchedules {
   private static final long MARGIN_MS = Duration.ofMinutes(1).toMillis();
 
-  /** Gives a new leader and a new schedule their turn. */
-  private static final long PATIENCE_NS = Duration.ofMinutes(1).toNanos();
+  /** The delay before a warning, so that a new leader or schedule has time for a snapshot. */
+  private static final long WARN_AFTER_NS = Duration.ofMinutes(1).toNanos();
 
   private Map<ConfigureSchedule, Long> missingSinceNs = Map.of();
 
@@ -37,7 +37,7 @@ public final class OverdueSchedules {
       if (!hasRecentSnapshot(t, s, wallMs)) {
         long sinceNs = missingSinceNs.getOrDefault(s, nowNs);
         missing.put(s, sinceNs);
-        if (nowNs - sinceNs >= PATIENCE_NS) {
+        if (nowNs - sinceNs >= WARN_AFTER_NS) {
           reasons.add(
               HealthReason.warn(
                   "SCHEDULE_OVERDUE",

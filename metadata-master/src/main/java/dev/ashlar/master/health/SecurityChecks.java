@@ -66,7 +66,7 @@ public final class SecurityChecks {
         .sorted(Comparator.comparing(PeerIdentity::issued))
         .forEach(identity -> latest.put(identity.toString(), identity));
     return latest.values().stream()
-        .filter(identity -> now.plus(notice(identity)).isAfter(identity.expires()))
+        .filter(identity -> now.plus(warningPeriod(identity)).isAfter(identity.expires()))
         .map(identity ->
             HealthReason.warn(
                 "CERTIFICATE_EXPIRING",
@@ -75,8 +75,8 @@ public final class SecurityChecks {
         .toList();
   }
 
-  /** A client's certificate may be short-lived on purpose. */
-  private static Duration notice(PeerIdentity identity) {
+  /** How early a certificate's expiry is reported. A client's may be short-lived on purpose. */
+  private static Duration warningPeriod(PeerIdentity identity) {
     Duration third = Duration.between(identity.issued(), identity.expires()).dividedBy(3);
     return identity.role() == IdentityRole.CLIENT && third.compareTo(NOTICE) < 0 ? third : NOTICE;
   }

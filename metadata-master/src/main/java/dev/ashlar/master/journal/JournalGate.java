@@ -41,7 +41,7 @@ import java.util.stream.Stream;
 public final class JournalGate {
   private static final int MAX_WAITING = 4_096;
 
-  /** Afterwards the client is told to retry. */
+  /** After this wait the client is told to retry. */
   private static final long MAX_WAIT_NS = 1_500_000_000L;
 
   private static final long POLL_NS = 20_000_000L;
@@ -117,13 +117,13 @@ public final class JournalGate {
           ObjectRequest.Find _,
           ObjectRequest.ListObjects _ ->
           true;
-      // Readers pin. The writer and the compactor do not, and want the committed map.
+      // Only readers wait for a fold. The writer and the compactor send no client id.
       case ExtentRequest.GetExtents m -> m.version() == ExtentCommand.LATEST && m.client() != 0;
       default -> false;
     };
   }
 
-  /** A damaged file can still be listed and removed. */
+  /** What to do if a journal is stuck. A damaged file must stay listable and removable. */
   private static OnStuck onStuck(Message request) {
     return switch (request) {
       case MasterRequest.Resolve _,
@@ -207,8 +207,8 @@ public final class JournalGate {
   }
 
   /**
-   * Delays the reply to a command that may have deleted a file until its writer is fenced, and that
-   * to a snapshot until the journals in its way are folded. The delay is brief, and never fails.
+   * Delays a reply briefly: after a possible deletion until the file's writer is fenced, and after
+   * a blocked snapshot until the journals that block it are folded. Never fails.
    */
   public CompletableFuture<Message> after(Command command, Message reply) {
     return switch (Footprints.of(command).journals()) {

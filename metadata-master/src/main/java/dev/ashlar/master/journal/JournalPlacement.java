@@ -73,7 +73,7 @@ record JournalPlacement(
         spread(topology, members, policy.m() + 1, usable));
   }
 
-  /** Narrow groups exist only once a client has written to them, which 0.3.0 never does. */
+  /** Prefers a narrow group. These exist only after a client newer than 0.3.0 has used them. */
   private long groupFor(Policy policy) throws AshlarException {
     try {
       return choose(narrower.apply(policy).orElse(policy), false);

@@ -43,13 +43,13 @@ import org.slf4j.LoggerFactory;
 public final class JournalService {
   private static final Logger LOG = LoggerFactory.getLogger(JournalService.class);
 
-  /** Beyond about this many, writers commit instead. */
+  /** The approximate limit on journals. Beyond it, writers commit instead. */
   private static final int MAX_JOURNALS = 4_096;
 
   private static final int FOLD_THREADS = 4;
   private static final int MAX_HEALTH_REASONS = 20;
 
-  /** Writers commit long before this. */
+  /** A journal this old is folded. Live writers commit much sooner. */
   private static final long MAX_AGE_NS = 10_000_000_000L;
 
   private static final long MIN_RETRY_NS = 100_000_000L;
@@ -100,7 +100,7 @@ public final class JournalService {
       BooleanSupplier readOnly,
       LongConsumer compareDisk,
       Duration suspectAfter) {
-    // Until dead servers are suspected, folds can fail just because their disks are still chosen.
+    // Until dead servers become suspect, folds may fail only because their disks are still chosen.
     stuckAfterNs = suspectAfter.toNanos() + MAX_RETRY_NS;
     this.metadata = metadata;
     this.readOnly = readOnly;
@@ -119,7 +119,7 @@ public final class JournalService {
     return readOnly.getAsBoolean();
   }
 
-  /** Grows before the first record of any journal is acknowledged. */
+  /** A counter that increases before the first record of any journal is acknowledged. */
   long confirmations() {
     return confirmations.get();
   }
@@ -215,7 +215,7 @@ public final class JournalService {
     return state.continuation;
   }
 
-  /** An attempt can end at once with nothing done, and its waiters would then spin. */
+  /** Enforces a minimum delay, because waiters would spin on attempts that end immediately. */
   private synchronized void delayRetry(Progress state) {
     long earliestNs = world.nanoTime() + MIN_RETRY_NS;
     if (earliestNs - state.retryAtNs > 0) {

@@ -206,8 +206,8 @@ public final class Allocator {
   }
 
   /**
-   * The caller turns this failure into an offer of a narrower code. Older clients get no offer and
-   * write to the groups that are squeezed onto the remaining hosts.
+   * Fails if a narrower code is safer, which the caller turns into an offer of that code. Older
+   * clients get no offer, and write to groups that crowd the remaining hosts.
    */
   private void refuseIfNarrowIsSafer(Policy policy, boolean useReserve) throws AshlarException {
     synchronized (placing) {

@@ -39,10 +39,10 @@ public final class BackupService {
   /** The pin of a backup that is abandoned ends after this time. */
   private static final long UNFINISHED_NS = Duration.ofMinutes(10).toNanos();
 
-  /** How long writers wait for the space of a pin that was given up. */
+  /** How long writers wait for space after a pin was released. */
   private static final long RELEASE_WAIT_NS = Duration.ofSeconds(20).toNanos();
 
-  /** Lets the space of one pin come back before the next is given up. */
+  /** The pause between two releases, in which the space of the first pin is freed. */
   private static final long RELEASE_PAUSE_NS = Duration.ofSeconds(3).toNanos();
 
   /** A backup is old after this many intervals. */
@@ -57,7 +57,7 @@ public final class BackupService {
   private volatile boolean spaceWanted;
   private volatile long releasedNs;
 
-  /** When the newest backup was taken whose pin a full cluster has ended; 0 if there is none. */
+  /** The time of the newest backup whose pin was released for lack of space; 0 if none was. */
   private volatile long releasedBackupMs;
 
   private volatile long releasedAtMs;
@@ -144,7 +144,7 @@ public final class BackupService {
   }
 
   /**
-   * Notes that a write found no space. Returns whether it should wait, because pins will give way.
+   * Records a write that found no space. Returns whether it should wait for pins to be released.
    */
   boolean canFreeSpace() {
     boolean pinned = holdSpace(pins());
@@ -171,9 +171,9 @@ public final class BackupService {
         && (spaceWanted || shortOfSpace.getAsBoolean())) {
       spaceWanted = false;
       releasedNs = world.nanoTime();
-      // Older pins without space of their own would only inherit the chunks.
+      // Release the oldest pins until one frees space, or they would inherit the chunks.
       for (Pin pin : pins.reversed()) {
-        giveUp(pin);
+        release(pin);
         if (pin.bytes() > 0) {
           break;
         }
@@ -181,7 +181,7 @@ public final class BackupService {
     }
   }
 
-  private void giveUp(Pin pin) {
+  private void release(Pin pin) {
     releasedBackupMs = pin.createdNs() / 1_000_000;
     releasedAtMs = world.wallMs();
     LOG.warn("{}", releaseMessage());

@@ -34,7 +34,7 @@ final class ClockReader {
     beganMs = wallMs.getAsLong();
   }
 
-  /** The wall clock as it was at the start of the term counts too, which exposes a later jump. */
+  /** Takes a reading. The wall clock of the term's start is included, which exposes later jumps. */
   Optional<ClockReading> read() {
     long monotonicMs = (nanoTime.getAsLong() - beganNs) / 1_000_000;
     long nowMs = wallMs.getAsLong();

@@ -23,10 +23,10 @@ import org.jspecify.annotations.NullMarked;
 public final class ClusterClock {
   private static final long MAX_SKEW_MS = Changes.MAX_SKEW_NS / 1_000_000;
 
-  /** A jump ahead is believed once it has lasted so long. */
-  private static final long DOUBT_MS = Duration.ofDays(1).toMillis();
+  /** A forward jump of the wall clock is trusted once it has lasted this long. */
+  private static final long TRUST_JUMP_MS = Duration.ofDays(1).toMillis();
 
-  /** A server that is silent for so long is no witness. */
+  /** The clock of a server that has been silent this long is ignored. */
   private static final long SILENCE_MS = Duration.ofMinutes(1).toMillis();
 
   /**
@@ -37,17 +37,17 @@ public final class ClusterClock {
   private final LongSupplier nanoTime;
   private final LongSupplier wallMs;
   private final Map<String, Witness> witnesses = new TreeMap<>();
-  private long believedOriginMs;
-  private long believedAtMs;
+  private long trustedOriginMs;
+  private long trustedAtMs;
 
   /**
-   * @param gapMs by how much the time has leapt ahead shortly before this term
+   * @param gapMs how far the log's time jumped forward shortly before this term
    */
   ClusterClock(LongSupplier nanoTime, LongSupplier wallMs, long gapMs) {
     this.nanoTime = nanoTime;
     this.wallMs = wallMs;
-    believedAtMs = monotonicMs();
-    believedOriginMs = wallMs.getAsLong() - gapMs - believedAtMs;
+    trustedAtMs = monotonicMs();
+    trustedOriginMs = wallMs.getAsLong() - gapMs - trustedAtMs;
   }
 
   private long monotonicMs() {
@@ -55,7 +55,7 @@ public final class ClusterClock {
   }
 
   /**
-   * @param clockMs 0 from a server that is too old to tell
+   * @param clockMs 0 from a server whose release does not report its clock
    */
   synchronized void record(String server, String host, long clockMs) {
     if (clockMs != 0) {
@@ -63,20 +63,18 @@ public final class ClusterClock {
     }
   }
 
-  /** Must be called regularly, because a jump is dated by the last call before it. */
+  /** Checks the wall clock for jumps. Call it regularly: a jump is dated to the previous call. */
   synchronized void run() {
     long now = monotonicMs();
     long origin = wallMs.getAsLong() - now;
     witnesses.values().removeIf(witness -> now - witness.heardMs > SILENCE_MS);
-    if (origin - believedOriginMs <= MAX_SKEW_MS || now - believedAtMs > DOUBT_MS) {
-      believedOriginMs = origin;
-      believedAtMs = now;
+    if (origin - trustedOriginMs <= MAX_SKEW_MS || now - trustedAtMs > TRUST_JUMP_MS) {
+      trustedOriginMs = origin;
+      trustedAtMs = now;
     }
   }
 
-  /**
-   * The median of the hosts' clocks, the earlier of two; or the leader's, if that is close to it.
-   */
+  /** The lower median of the hosts' clocks, or the leader's clock if it is close to that. */
   synchronized long agreedMs() {
     List<Long> origins =
         witnesses.values().stream()
@@ -97,7 +95,7 @@ public final class ClusterClock {
    */
   public synchronized long trustedMs() {
     run();
-    return Math.min(agreedMs(), believedOriginMs + monotonicMs());
+    return Math.min(agreedMs(), trustedOriginMs + monotonicMs());
   }
 
   /** How far the clocks of the other servers are ahead of the leader's, in ms. */

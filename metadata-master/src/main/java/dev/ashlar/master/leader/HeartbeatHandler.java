@@ -52,7 +52,7 @@ public final class HeartbeatHandler {
   /** Processes a chunk server's heartbeat and returns its tasks, keys and other instructions. */
   public MasterReply.Orders handle(Heartbeat h) throws AshlarException {
     leader.rollback().inspect(h);
-    // First, so that the clock of a server is known once it is no longer awaited.
+    // Record the clock first, so that it is known by the time that the server counts as present.
     leader.clock().record("chunk server " + h.server(), h.host(), h.clockMs());
     Topology topology = metadata.topology();
     leader.liveness().topology(topology);

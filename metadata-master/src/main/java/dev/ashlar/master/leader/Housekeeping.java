@@ -158,7 +158,7 @@ final class Housekeeping {
   private void rotate(Topology topology) {
     int newest = topology.keys().isEmpty() ? 0 : topology.keys().getLast().id();
     Duration keyAge = config.timing().keyAge();
-    // An id from a clock that was ahead tells no age.
+    // A key id from a clock that was ahead gives no age, so use the elapsed time then.
     if (keyId() > newest
         ? keyId() - newest >= keyAge.toMinutes()
         : keyId() < newest && clock.getAsLong() - rotatedNs >= keyAge.toNanos()) {

@@ -95,7 +95,7 @@ public final class LockService {
         due.add(ProtectionRow.Target.of(found.key()));
       }
     }
-    // A failover loses the time since the last reading, so a young leader stores them more often.
+    // A failover loses the time since the last reading, so a new leader stores them more often.
     long tickMs = Math.clamp(now.monotonicMs() / 10, MIN_TICK_MS, MAX_TICK_MS);
     if (!due.isEmpty()
         || stored.reading().leader() != now.leader()

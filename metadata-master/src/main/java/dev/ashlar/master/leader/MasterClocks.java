@@ -25,7 +25,7 @@ final class MasterClocks {
     askedNs = nanoTime.getAsLong() - INTERVAL.toNanos();
   }
 
-  /** Failures are ignored: health reports a master that is down by itself. */
+  /** Queries each master. Failures are ignored, because health already reports absent masters. */
   void run(List<String> addresses, MasterRequest.Introduce self) {
     if (nanoTime.getAsLong() - askedNs < INTERVAL.toNanos()) {
       return;

@@ -86,8 +86,8 @@ final class Capacity {
   }
 
   /**
-   * Writes continue without full hosts if the same losses are survived, so the hosts with the least
-   * space are left out in turn.
+   * The usable free space. Writes can skip full hosts if the same losses stay survivable, so this
+   * also tries leaving out the fullest hosts, one after another.
    */
   private long usableFree(Policy policy, List<Long> targets) {
     if (targets.size() < policy.minimumBlocks() || topology.disks().size() < policy.width()) {
@@ -144,7 +144,7 @@ final class Capacity {
 
   /** Some disks, grouped by file system. */
   private record Pool(Collection<List<DiskView>> fileSystems) {
-    /** The bytes that they can take if each disk takes at most {@code limit}. */
+    /** The bytes that these disks can store if each stores at most {@code limit}. */
     long takes(long limit) {
       return sum(
           fileSystems,

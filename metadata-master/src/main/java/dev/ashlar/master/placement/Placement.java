@@ -141,8 +141,8 @@ public final class Placement {
   }
 
   /**
-   * Where blocks share domains, skipping a full disk would cost the tolerance of a host loss
-   * permanently.
+   * Whether a full disk rules out a group. With several blocks per domain, skipping that disk would
+   * permanently give up the tolerance of a host loss.
    */
   private boolean outOfSpace(Choice c) {
     return !c.whole()

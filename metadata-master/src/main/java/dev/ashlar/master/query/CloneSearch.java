@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
 /** Answers one {@link TreeRequest.FindClones} from the references of the file's chunks. */
 @NullMarked
 final class CloneSearch {
-  /** Bounds the references that are read for one extent, and the start of the next one. */
+  /** The most references read for one extent. A page also ends once it has read this many. */
   private static final int MAX_REFERENCES = 20_000;
 
-  /** What the attributes of a file add to a reply. */
+  /** The estimated size of a file's attributes in a reply. */
   private static final int ATTR_CHARACTERS = 100;
 
   private final Tables t;
@@ -73,7 +73,7 @@ final class CloneSearch {
     return new TreeReply.Clones(List.copyOf(earlier.values()), shared, end < file.size() ? end : 0);
   }
 
-  /** Ends with the first earlier file that has all of the extent. */
+  /** Searches for files that share an extent, until an earlier file covers all of it. */
   private void search(ExtentRow extent) {
     byte[] prefix = Table.CHUNK_REFERENCES.key(extent.chunk());
     long start = extent.chunkOffset();
@@ -98,7 +98,7 @@ final class CloneSearch {
     }
   }
 
-  /** The path of the file that has a reference; null if a stream of the tree does not have it. */
+  /** The path of the file behind a chunk reference; null if a stream of this tree omits it. */
   private @Nullable String pathOf(Subtree tree, byte[] reference) {
     long file = Keys.number(reference, 1);
     String path = characters > 2L * TreeQueries.PAGE_CHARACTERS ? null : tree.path(file);

@@ -57,15 +57,15 @@ final class FrozenNarrowChunks {
     return new ChunkCandidate(
         row.group(),
         row.chunk(),
-        wanted(file, Policies.of(t.policyOf(row.group()))),
+        targetPolicy(file, Policies.of(t.policyOf(row.group()))),
         entry.storedBytes(),
         entry.referencedBytes(),
         entry.references(),
         entry.pack() != 0);
   }
 
-  /** The policy of the file. Relocation does not let a deleted file lose parity. */
-  private String wanted(long file, Policy narrow) {
+  /** The policy to re-encode a chunk with: the file's, but never less parity for a deleted file. */
+  private String targetPolicy(long file, Policy narrow) {
     InodeRow live = t.inode(SnapshotIds.inode(file));
     String policy = (live == null ? Inodes.existing(t, file) : live).attr().policy();
     return live != null || Policies.of(policy).m() >= narrow.m()

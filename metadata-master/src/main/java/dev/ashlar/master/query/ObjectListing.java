@@ -40,7 +40,7 @@ final class ObjectListing {
   private static final int SCAN_ROWS = 128;
   private static final List<String> XATTRS = List.of(ObjectCommand.DIGEST);
 
-  /** No gateway writes a longer one. */
+  /** Longer digest attributes are left out of listings. Gateways never write them. */
   private static final int MAX_DIGEST_BYTES = 4096;
 
   private record Child(byte[] key, EntryRow entry) {}
@@ -115,7 +115,7 @@ final class ObjectListing {
     }
   }
 
-  /** The lowest name of interest in a directory, with its slash if {@link #from} is below it. */
+  /** The first name to list in a directory, with a slash if {@link #from} lies below that name. */
   private byte[] start(byte[] base) {
     if (!startsWith(from, base)) {
       return new byte[0];
@@ -125,7 +125,7 @@ final class ObjectListing {
     return Arrays.copyOfRange(from, base.length, end);
   }
 
-  /** The directories with names before {@code start} and keys that are not. */
+  /** The directories whose names sort before {@code start} but whose keys (with a slash) do not. */
   private Deque<Child> waitingAt(byte[] table, byte[] base, byte[] start) {
     Deque<Child> waiting = new ArrayDeque<>();
     for (int length = 1; length < start.length; length++) {
@@ -133,7 +133,7 @@ final class ObjectListing {
         byte[] name = Arrays.copyOf(start, length);
         byte[] key = concat(table, name);
         steps++;
-        // A lookup would also find .snapshots, which is not listed.
+        // Scan instead of looking up, because a lookup would also find the hidden .snapshots.
         for (Tables.Found<EntryRow> row : t.page(EntryRow.class, key, key, 1)) {
           if (row.key().length == key.length && row.row().type() == FileType.DIRECTORY) {
             waiting.push(new Child(concat(concat(base, name), new byte[] {'/'}), row.row()));

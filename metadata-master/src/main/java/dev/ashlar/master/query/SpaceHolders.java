@@ -15,10 +15,10 @@ import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
-/** Tells the writer to a full cluster what holds the space, and what would free it. */
+/** Explains, for the error of a full cluster, what uses the space and how to free it. */
 @NullMarked
 public final class SpaceHolders {
-  /** The root of an S3 gateway is looked for in so many entries of the root directory. */
+  /** The number of entries of the root directory that are searched for S3 uploads. */
   private static final int EXAMINED_ENTRIES = 256;
 
   private static final int EXAMINED_LOCKS = 16_384;

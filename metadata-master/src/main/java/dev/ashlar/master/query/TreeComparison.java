@@ -103,7 +103,7 @@ final class TreeComparison {
             false);
   }
 
-  /** Ignores what a rename or a link changes, and the time of access. */
+  /** Compares attributes, ignoring the access time and the effects of renames and links. */
   private static boolean differ(Attr a, Attr b) {
     return a.version() != b.version()
         || a.mode() != b.mode()

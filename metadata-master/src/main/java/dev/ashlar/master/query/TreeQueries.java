@@ -65,7 +65,7 @@ public final class TreeQueries {
         TreeReply.Differences page = new TreeComparison(t, m).page();
         yield new TreeReply.Differences(
             page.differences().stream()
-                .filter(d -> isOpen(d.oldPath() + "/" + d.name()) && isOpen(d.newPath()))
+                .filter(d -> maySee(d.oldPath() + "/" + d.name()) && maySee(d.newPath()))
                 .toList(),
             page.next());
       }
@@ -108,8 +108,8 @@ public final class TreeQueries {
     }
   }
 
-  /** Whether a path in a tree that the sender may read as a whole is open to it. */
-  private boolean isOpen(String path) {
+  /** Whether the sender may see a path. Unfinished uploads are hidden from restricted callers. */
+  private boolean maySee(String path) {
     return permissions == null || !ClusterDirectories.isUpload(path);
   }
 
@@ -218,7 +218,7 @@ public final class TreeQueries {
         examined++) {
       long inode = SnapshotIds.inode(m.inodes()[examined]);
       String path = tree.path(inode);
-      if (path != null && isOpen(path)) {
+      if (path != null && maySee(path)) {
         found.add(new TreeReply.Located(path, tree.attr(inode)));
         characters += path.length();
       }
@@ -241,7 +241,7 @@ public final class TreeQueries {
         .attr();
   }
 
-  /** The totals include what a user cannot read, so only those who can read all get them. */
+  /** Returns usage and quotas. Totals need the right to read the whole tree, which they reveal. */
   private TreeReply.TreeUsage usage(long inode) {
     InodeRow row = visible(inode);
     long directory = row.attr().isDirectory() ? inode : row.parent();

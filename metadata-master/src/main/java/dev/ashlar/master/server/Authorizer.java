@@ -106,7 +106,7 @@ final class Authorizer {
       return new TreeCommand.CreateLockedSnapshot(
           m.snapshot(), m.termMs(), leader.locks().start(m.termMs(), caller != null));
     }
-    // A token to extend a chunk would also read and replace its bytes, which others may share.
+    // Always allocate a new chunk: a token to extend one could read and replace shared bytes.
     if (s.command() instanceof Command.Allocate m
         && (caller != null || (r.identity() != null && metadata.level() >= FeatureLevel.GUARDS))) {
       return new Command.Allocate(

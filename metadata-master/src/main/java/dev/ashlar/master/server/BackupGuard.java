@@ -66,8 +66,8 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
   }
 
   /**
-   * Refuses a query that names a private file or chunk. Compaction is kept from them whoever runs
-   * it, because it would copy their bytes into chunks that other files share.
+   * Refuses a query that names a private file or chunk. Compaction is refused for every sender,
+   * because it would copy their bytes into chunks that other files share.
    */
   void check(MasterRequest query) {
     switch (QueryFootprint.of(query).content()) {

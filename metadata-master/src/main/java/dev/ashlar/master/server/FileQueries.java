@@ -131,7 +131,7 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
           case null, default -> Stream.empty();
         };
     List<NodeRequest.Link> links = request.links();
-    // A creation usually follows, which needs to know whether the directory has an ACL.
+    // A failed lookup usually precedes a create, which needs to know if the directory has an ACL.
     long searched =
         notFound != null && request.query() instanceof MasterRequest.Lookup lookup
             ? lookup.parent()

@@ -175,7 +175,7 @@ record QueryDispatcher(IdentityService identities) {
         : new QueryGuard(txn, restricted).answer(request.query());
   }
 
-  /** The queries that may be stale. */
+  /** Answers the queries about names and attributes, which may read stale state. */
   private static MasterReply nameQuery(MasterRequest request, NamespaceQueries q)
       throws AshlarException {
     return switch (request) {

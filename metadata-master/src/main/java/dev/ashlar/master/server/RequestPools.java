@@ -20,7 +20,7 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
     implements AutoCloseable {
   private static final int REQUEST_QUEUE = 8192;
 
-  /** A block report has megabytes. */
+  /** Short, because each block report takes megabytes. */
   private static final int SCAN_QUEUE = 256;
 
   private static final int ADMIN_QUEUE = 4;

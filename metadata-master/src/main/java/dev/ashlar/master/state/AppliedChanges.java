@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Remembers recent effects of the log on one master, for its next leader duty. Followers do so too,
+ * Remembers recent effects of the log on one master, for use when it leads. Followers do so too,
  * which bridges a failover. Nothing here affects the replicated state. Thread-safe.
  */
 @NullMarked
@@ -57,7 +57,7 @@ public final class AppliedChanges {
     }
   }
 
-  /** A corrected clock takes back the latest gaps. */
+  /** Subtracts a backward correction of the clock from the latest gaps. */
   private void cancelGaps(long correctionNs) {
     for (long leftNs = correctionNs; leftNs > 0 && !gapsNs.isEmpty(); ) {
       Map.Entry<Long, Long> last = gapsNs.pollLastEntry();
@@ -68,13 +68,13 @@ public final class AppliedChanges {
     }
   }
 
-  /** By how much the log's time has leapt ahead in the last day of operation. */
+  /** The total of the forward jumps of the log's time in the last day of operation. */
   public synchronized long gapNs() {
     return gapsNs.values().stream().mapToLong(Long::longValue).sum();
   }
 
   public synchronized Batch take() {
-    // A follower drops changes all the time, but the leader has noted all except the last.
+    // Report only recent drops: followers drop changes constantly, but the leader had noted those.
     boolean lost = !timesMs.isEmpty() && timesMs.lastEntry().getValue() - omittedMs < HANDOVER_MS;
     Batch batch = new Batch(timesMs, lost ? omittedMs : 0);
     timesMs = new LinkedHashMap<>();

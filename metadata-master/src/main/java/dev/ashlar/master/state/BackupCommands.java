@@ -29,7 +29,7 @@ import org.jspecify.annotations.NullMarked;
 public final class BackupCommands {
   private static final int GENERATIONS = 2;
 
-  /** A command that deletes a chunk reads all pins. */
+  /** Limited, because every command that deletes a chunk reads all pins. */
   private static final int MAX_PINS = 256;
 
   private final Changes c;
@@ -38,7 +38,7 @@ public final class BackupCommands {
     this.c = c;
   }
 
-  /** Newest first. */
+  /** The backups on the cluster's own disks, newest first. */
   public static List<DiskBackup> stored(Tables t) {
     return t.all(DiskBackup.class, Table.DISK_BACKUPS.key()).stream().map(Found::row).toList();
   }
@@ -70,7 +70,7 @@ public final class BackupCommands {
   private void begin(BackupLogCommand.BeginPin m) {
     Pin begun = find(m.backup()).orElse(null);
     if (begun != null) {
-      // After a change of leader, a retry opens a newer view than the one that limited the pin.
+      // A retry after a failover reads newer metadata, so the pin must cover all chunks again.
       c.put(
           begun.key(), begun.with(Math.max(begun.expiresNs(), expiry(m.forNs())), Long.MAX_VALUE));
       return;
@@ -104,9 +104,7 @@ public final class BackupCommands {
     }
   }
 
-  /**
-   * The pinned map of a deleted file is neither purged nor relocated, so the manifest stays true.
-   */
+  /** Keeps a backup as a deleted, pinned file, whose chunks never move from under the manifest. */
   private void keep(RecoveryRequest.KeepBackup m) {
     if (stored(c).stream().anyMatch(backup -> backup.inode() == m.inode())) {
       return;
@@ -136,7 +134,7 @@ public final class BackupCommands {
         });
   }
 
-  /** For restored metadata: the data of its backups and pins may be gone by now. */
+  /** Drops all backups and pins after a restore, because their data may be gone by now. */
   void dropAll() {
     dropStored(0);
     BackupPins.all(c).forEach(this::end);

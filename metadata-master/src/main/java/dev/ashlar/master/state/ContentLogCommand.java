@@ -46,8 +46,8 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
    * The snapshots that keep the retired extents of a file, or the current ones if it is {@code
    * deleted}.
    *
-   * @param stamp that of REWRITTEN_FILES when the extents were read; 0 if they must be read again
-   * @param bytes for each snapshot, those that no newer one has
+   * @param stamp its REWRITTEN_FILES value when the extents were read; 0 to read them again
+   * @param bytes for each snapshot, the bytes that no newer one has
    */
   record Retained(long inode, boolean deleted, long stamp, long[] snapshots, long[] bytes) {}
 
@@ -59,7 +59,7 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   @Tag(4100)
   record EndLocks(ClockReading now, List<ProtectionRow.Target> due) implements ContentLogCommand {}
 
-  /** Retires the last extents of deleted files, of which snapshots have only earlier versions. */
+  /** Retires the current extents of deleted files if snapshots need only earlier versions. */
   @Tag(3102)
   record RetireDeleted(long[] inodes) implements ContentLogCommand {}
 }

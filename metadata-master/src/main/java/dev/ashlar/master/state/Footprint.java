@@ -10,14 +10,15 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * What a client's command touches: its answer to each rule that spans commands. {@link Footprints}
- * has one for every command. Log entries replay through these answers, so changing one needs a
- * feature level, except for {@code journals} and {@code store}, which only the leader asks.
+ * Declares what a client's command touches, for the rules that apply to all commands. {@link
+ * Footprints} has one for every command. Log entries replay through these declarations, so changing
+ * one needs a feature level, except for {@code journals} and {@code store}, which only the leader
+ * reads.
  *
  * @param changed the inodes that it changes, none of which may be in a snapshot or be locked
  * @param quotas checks what it adds against the quotas and the depth of the tree
  * @param delegations names the inodes whose delegations must be recalled first
- * @param lapsedLeases revokes what lapsed leases keep from it, and tells whether there was any
+ * @param lapsedLeases revokes lapsed leases that block it, and returns whether it did
  */
 @NullMarked
 public record Footprint(
@@ -32,20 +33,20 @@ public record Footprint(
   public sealed interface JournalWait {
     record None() implements JournalWait {}
 
-    /** Before the command, which reads the file's content or returns its attributes. */
+    /** Wait before the command, which reads the file's content or returns its attributes. */
     record File(long inode) implements JournalWait {}
 
     /** Like {@link File}, unless the journal is the sender's own or is stuck. */
     record OtherWriter(long inode) implements JournalWait {}
 
-    /** Before the reply, so that the writers of the files that it has deleted are fenced. */
+    /** Wait before the reply, so that the writers of the deleted files are fenced. */
     record DeletedFiles() implements JournalWait {}
 
-    /** Before the sender repeats the command, which needs a tree without journals. */
+    /** Wait before the sender retries the command, which needs a tree without journals. */
     record Tree(long directory) implements JournalWait {}
   }
 
-  /** What the change log records if the command has changed no directory entry. */
+  /** The event for the change log if the command has changed no directory entry. */
   public record Event(ChangeKind kind, long inode) {
     public static final Event NONE = new Event(ChangeKind.MODIFIED, 0);
   }

@@ -202,7 +202,7 @@ public final class Footprints {
     return new Event(ChangeKind.MODIFIED, inode);
   }
 
-  /** Changes no name, attribute or byte that a reader of the tree sees. */
+  /** For a command that changes no name, attribute or byte that readers of the tree see. */
   private static Footprint outsideTheTree(Store store) {
     return new Footprint(
         List.of(), NO_GROWTH, NO_RECALL, NO_REVOCATION, NO_WAIT, Event.NONE, store);
@@ -220,7 +220,7 @@ public final class Footprints {
         NEEDS_SPACE);
   }
 
-  /** It counts against the limits on files once it has a name. */
+  /** For a new unnamed file, which counts against file quotas only once it is named. */
   private static Footprint unnamedFile(long directory, Consumer<CommandTargets> delegations) {
     return new Footprint(
         List.of(directory),

@@ -100,7 +100,7 @@ public final class HistoryTable {
     }
   }
 
-  /** All counters skip alike, so the chunk ids on the disks reveal earlier skips of the others. */
+  /** Skips all id counters equally, so that the disks' chunk ids reveal the skips of the others. */
   private static void skipIds(Changes c, long highestChunk) {
     if (highestChunk < 0 || highestChunk > Long.MAX_VALUE / 4) {
       throw new Refusal(

@@ -14,7 +14,7 @@ public sealed interface PosixLogCommand extends LogCommand.Posix {
   @Tag(3003)
   record DropLapsedHolds(long clientLease, long[] ids) implements PosixLogCommand {}
 
-  /** Recalls a delegation that a query has met, or revokes it if its lease has lapsed. */
+  /** Recalls a delegation that blocks a query, or revokes it if its lease has lapsed. */
   @Tag(3004)
   record RecallDelegation(long end) implements PosixLogCommand {}
 

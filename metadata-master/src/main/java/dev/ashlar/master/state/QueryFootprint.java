@@ -25,7 +25,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
 
   /** The content whose location the answer can reveal. */
   public sealed interface Content {
-    /** None, that of files with a name, or that of a scan, whose reply is filtered. */
+    /** No content, that of named files, or that of a scan, whose reply is filtered. */
     record Named() implements Content {}
 
     record File(long inode, long version) implements Content {}
@@ -113,7 +113,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
     return new QueryFootprint(delegations, new Content.Named());
   }
 
-  /** Readers pin. The compactor names no client, and wants the committed map. */
+  /** Only readers recall delegations. The compactor has no client id and reads committed state. */
   private static QueryFootprint file(long inode, long version, long client) {
     boolean recall = client != 0 && version == ExtentCommand.LATEST;
     return new QueryFootprint(

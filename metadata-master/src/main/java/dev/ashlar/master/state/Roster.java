@@ -31,16 +31,16 @@ public final class Roster {
   }
 
   public static @Nullable MasterRow find(ReadTxn txn, String name) {
-    return named(name) ? new Tables(txn).get(MasterRow.class, Table.MASTERS.key(name)) : null;
+    return isValidName(name) ? new Tables(txn).get(MasterRow.class, Table.MASTERS.key(name)) : null;
   }
 
-  /** A longer name would not fit into a key. */
-  private static boolean named(String name) {
+  /** Whether a master's name is short enough to fit into a key. */
+  private static boolean isValidName(String name) {
     return !name.isEmpty() && name.length() <= MAX_NAME;
   }
 
   static void register(Changes c, LogCommand.RegisterMaster m) {
-    if (!named(m.name()) || m.incarnation() == 0) {
+    if (!isValidName(m.name()) || m.incarnation() == 0) {
       throw new Refusal(
           ErrorCode.INVALID,
           "A master needs a name of at most " + MAX_NAME + " characters and an incarnation");
@@ -57,7 +57,7 @@ public final class Roster {
   }
 
   static void retire(Changes c, LogCommand.RetireMaster m) {
-    MasterRow old = named(m.name()) ? c.get(MasterRow.class, Table.MASTERS.key(m.name())) : null;
+    MasterRow old = isValidName(m.name()) ? c.get(MasterRow.class, Table.MASTERS.key(m.name())) : null;
     if (old == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, "No master is called " + m.name());
     }

@@ -94,7 +94,7 @@ final class Sessions {
     Function<Command, Message> apply =
         command -> {
           new TreeGuard(changes).check(footprint);
-          // A snapshot loses nothing by leaving a lapsed delegation alone.
+          // A snapshot need not revoke a lapsed delegation, which would lose its queued operations.
           boolean snapshot = footprint.journals() instanceof Footprint.JournalWait.Tree;
           ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, !snapshot);
           if (revoked != null && snapshot) {
@@ -173,7 +173,7 @@ final class Sessions {
     }
   }
 
-  /** Replies beyond the limit are deleted by later commands, or with the session. */
+  /** Deletes acknowledged replies. Any beyond the limit go with later commands or the session. */
   private static void forget(Changes c, long client, long below) {
     int limit = c.has(FeatureLevel.ENTRY_BUDGET) ? MAX_FORGOTTEN : Integer.MAX_VALUE;
     List<byte[]> gone = new ArrayList<>();

@@ -111,7 +111,7 @@ final class KeyTree {
   }
 
   KeyTree put(byte[] key, byte[] value) {
-    // The priority shapes the tree, but never changes a result.
+    // The random priority balances the tree, and never changes a result.
     return new KeyTree(put(root, new Node(key, value, ThreadLocalRandom.current().nextInt())));
   }
 

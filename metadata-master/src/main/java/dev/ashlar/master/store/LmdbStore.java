@@ -53,7 +53,7 @@ public final class LmdbStore implements KeyValueStore {
   /** The volume of changes that starts a checkpoint early. */
   private static final long BUFFER_BYTES = 8L << 20;
 
-  /** Reading this much takes a fraction of a second, and saves a restart if it is damaged. */
+  /** A store up to this size is verified before it opens, which takes under a second. */
   private static final long SMALL_BYTES = 32L << 20;
 
   private static final int MAX_READERS = 1024;
@@ -68,7 +68,7 @@ public final class LmdbStore implements KeyValueStore {
   private final Runnable verifierGate;
   private volatile @Nullable Opened opened;
 
-  /** Outlives the environment, so that positions can be asked for at any time. */
+  /** Kept after closing, so that the applied and durable positions can still be read. */
   private volatile @Nullable WriteBuffer newestBuffer;
 
   private volatile @Nullable StoreException damage;
@@ -416,7 +416,7 @@ public final class LmdbStore implements KeyValueStore {
     }
   }
 
-  /** The last process may have died before its sync, or have been a release that never synced. */
+  /** Syncs on opening: the last process may have crashed, or been a release that never synced. */
   private void sync(Env<ByteBuffer> env) throws IOException {
     StoreMarkers.forgetBoot(dir);
     try {

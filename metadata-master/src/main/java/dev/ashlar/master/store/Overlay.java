@@ -65,7 +65,7 @@ record Overlay(KeyTree puts, KeyTree hidden, long bytes) {
     return after == null ? hidden.put(from, to) : hidden.remove(to).put(from, after.value);
   }
 
-  /** The rows with these changes. */
+  /** A view of the given rows with these changes applied. */
   Rows over(Rows below) {
     return bytes == 0 ? below : new View(this, below);
   }
@@ -114,7 +114,7 @@ record Overlay(KeyTree puts, KeyTree hidden, long bytes) {
     }
   }
 
-  /** Passes on the rows from below with the puts in between. */
+  /** Merges the overlay's puts into a scan of the underlying rows, in key order. */
   private static final class Merge implements Visitor {
     private final KeyTree puts;
     private final Visitor visitor;

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class PageProbe implements Closeable {
   private static final int MAX_CACHED_BRANCHES = 2048;
 
-  /** A checked page, with the pages below it and those of them that are checked too. */
+  /** A checked page, with its child pages and the results for those already checked. */
   private record Checked(List<Page> below, @Nullable Checked[] children) {
     static final Checked LEAF = new Checked(List.of(), new Checked[0]);
 
@@ -30,7 +30,7 @@ final class PageProbe implements Closeable {
       return below.size() - 1;
     }
 
-    /** The child that would have a key. Only the first has no lower bound. */
+    /** The index of the child whose range covers a key. Only the first has no lower bound. */
     int find(byte[] key) {
       Page sought = new Page(below.getFirst().tree(), 0, 0, key, null);
       int at =

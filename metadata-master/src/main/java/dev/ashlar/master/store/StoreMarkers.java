@@ -58,7 +58,7 @@ final class StoreMarkers {
     }
   }
 
-  /** Damage was seen. The next start reads the whole store before it uses any of it. */
+  /** Records that damage was seen, so that the next start verifies the whole store first. */
   static void markSuspect(Path dir) {
     try {
       Files.write(dir.resolve(SUSPECT), new byte[0]);

@@ -99,7 +99,7 @@ final class StoreVerifier implements AutoCloseable {
     }
   }
 
-  /** Holds the monitor, so that the pages stay pinned. */
+  /** Checks the pages around a key. Synchronized, so that they stay pinned meanwhile. */
   private synchronized void probe(byte[] key) {
     try {
       if (!verified) {

@@ -17,7 +17,7 @@ final class WriteBuffer implements AutoCloseable {
   private static final long POLL_MS = 200;
   private static final long RETRY_NS = 10_000;
 
-  /** A transaction of this many buffers is not kept in memory. */
+  /** A transaction larger than this many buffers is written directly to LMDB. */
   private static final int LARGE_TXN = 2;
 
   /**

@@ -40,7 +40,7 @@ final class Compactor {
   /** With less free space than this, segments are compacted at a lower share of waste. */
   private static final long TIGHT_BYTES = 1L << 30;
 
-  /** The masters stop placing blocks soon after this. */
+  /** The free space at which a disk is nearly full. The masters stop using it soon after. */
   private static final long NEARLY_FULL_BYTES = 64L << 20;
 
   /**
@@ -52,8 +52,8 @@ final class Compactor {
   private static final long MAX_SPARE_BYTES = 64L << 20;
 
   /**
-   * What must remain while it is this disk's turn. The reserve may be partly gone: btrfs reports
-   * its use late, and other programs may write to the file system.
+   * The free space that must remain during this disk's time slot. The reserve may be partly gone:
+   * btrfs reports its use late, and other programs may write to the file system.
    */
   private static final long SPARE_IN_TURN_BYTES = 2L << 20;
 
@@ -63,7 +63,7 @@ final class Compactor {
   /** Disks that share a nearly full file system compact in turns, using this many time slots. */
   private static final int TIME_SLOTS = 16;
 
-  /** Longer than an idle disk sleeps. */
+  /** The length of a time slot, which must exceed the sleep of an idle disk. */
   private static final long TIME_SLOT_NS = 6_000_000_000L;
 
   private final StoreState state;

@@ -25,7 +25,7 @@ final class DiskJournals implements JournalStore {
   private final DiskQueue queue;
   private final StoreState state;
 
-  /** A block cannot be empty. */
+  /** The content of a fence block: one byte, because a block cannot be empty. */
   private final ByteBuffer fenceContent = ByteBuffer.allocateDirect(1);
 
   DiskJournals(DiskQueue queue, StoreState state) {

@@ -57,7 +57,7 @@ final class CheckpointedStore implements OrderedStore {
   private final View pendingView = new MergedView(1);
 
   /**
-   * By the first byte of a key: an upper bound of the durable keys. New chunks have the highest
+   * An upper bound of the durable keys, for each first byte of a key. New chunks have the highest
    * ids, so the lookups that precede a write rarely reach the durable store.
    */
   private final Map<Byte, byte[]> highestDurable = new ConcurrentHashMap<>();
@@ -142,7 +142,7 @@ final class CheckpointedStore implements OrderedStore {
     buffer = next;
   }
 
-  /** Returns the change of the digest. */
+  /** Writes or deletes a durable entry, and returns the change of the digest. */
   private long write(byte[] key, byte @Nullable [] value) throws IOException {
     byte[] before = durable.pending().get(key);
     if (value != null) {

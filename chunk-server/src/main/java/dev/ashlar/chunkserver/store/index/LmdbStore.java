@@ -183,7 +183,7 @@ public final class LmdbStore implements OrderedStore {
     }
   }
 
-  /** LMDB reports a short write as EIO, so the free space decides too. */
+  /** Whether the disk is full. LMDB reports a short write as EIO, so free space is checked too. */
   private boolean outOfSpace(RuntimeException e) {
     return switch (e instanceof LmdbNativeException n ? n.getResultCode() : 0) {
       case Errno.ENOSPC, Errno.EDQUOT -> true;

@@ -109,8 +109,7 @@ public final class SegmentScanner {
   private void fill(long at, int length) throws IOException {
     if (!inWindow(at, length)) {
       window.clear();
-      // Jumps between large records need one header only; a run of damage or of small records gets
-      // the whole window.
+      // After a jump over a large record, read only one header; otherwise fill the whole window.
       window.limit(
           (int) Math.min(size - at, at == windowStart + 8 || length > PAGE ? WINDOW : PAGE));
       int read = read(at);

@@ -9,15 +9,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The directories that belong to the cluster itself: that of the volumes, that of the CSI driver,
- * and that of the unfinished uploads in the root of each S3 gateway. They are recognized by their
- * names, so their modes and their origin do not matter.
+ * The cluster's internal directories, which hold the volumes, the CSI driver's data, and the
+ * unfinished uploads in the root of each S3 gateway. They are recognized by their names, so their
+ * modes and their origin do not matter.
  */
 @NullMarked
 public final class ClusterDirectories {
   public static final String CSI = "/.csi";
 
-  /** Has a directory with the files of each claim. */
+  /** Holds one directory for the files of each Kubernetes volume claim. */
   public static final String CSI_CLAIMS = CSI + "/directories";
 
   /** Any directory can be the root of a gateway, so this name is reserved everywhere. */
@@ -33,7 +33,7 @@ public final class ClusterDirectories {
 
   private ClusterDirectories() {}
 
-  /** Whether an entry of a directory would be one of them. */
+  /** Whether this entry of a directory has the name of an internal directory. */
   public static boolean isReserved(long parent, String name) {
     return name.equals(UPLOADS)
         || (parent == Attr.ROOT
@@ -41,8 +41,8 @@ public final class ClusterDirectories {
   }
 
   /**
-   * The length of the innermost of them in an absolute path, which may lead through a snapshot; 0
-   * if it has none. The volumes do not count, because each has an owner and a mode of its own.
+   * The length of the path prefix that ends at the innermost internal directory, or 0. The absolute
+   * path may lead through a snapshot. Volumes are excluded: each has its own owner and mode.
    */
   public static int closedLength(String path) {
     int uploads = (path + "/").lastIndexOf("/" + UPLOADS + "/");
@@ -59,8 +59,8 @@ public final class ClusterDirectories {
   }
 
   /**
-   * Tests whether a path in a tree, whose top is "/", leads into one of them. If the top itself is
-   * in one, that one does not count.
+   * Tests whether a path within a tree, whose top is "/", leads into an internal directory. One
+   * that contains the whole tree does not count.
    *
    * @param top the absolute path of the tree
    */

@@ -14,7 +14,7 @@ public final class JobReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(JobReporter.class);
   private static final Duration PERIOD = Duration.ofSeconds(2);
 
-  /** After a refusal: limited credentials and masters of older releases take no reports. */
+  /** The interval after a refusal. Restricted credentials and older masters cannot use reports. */
   private static final Duration REFUSED_PERIOD = Duration.ofMinutes(10);
 
   private final Thread thread;

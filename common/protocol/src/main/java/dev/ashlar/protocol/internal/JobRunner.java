@@ -28,7 +28,7 @@ import org.slf4j.event.Level;
 public final class JobRunner {
   private static final Logger LOG = LoggerFactory.getLogger(JobRunner.class);
 
-  /** These follow from a race, or from a state of the cluster that has a health code of its own. */
+  /** Errors caused by a race, or by a cluster state that health already reports. */
   private static final Set<ErrorCode> EXPECTED =
       EnumSet.of(
           ErrorCode.PERMISSION,
@@ -88,7 +88,7 @@ public final class JobRunner {
     }
   }
 
-  /** Forgets the figures, because another process continues the job. */
+  /** Resets the status, because another process has taken over the job. */
   public synchronized void reset() {
     current = () -> {};
     failingSinceNs.clear();
@@ -99,7 +99,7 @@ public final class JobRunner {
     lastingFailures = List.of();
   }
 
-  /** The status, and the failures that last long enough for health. */
+  /** The status, and the failures that have lasted long enough to be reported by health. */
   public ReportJob report() {
     Job job;
     synchronized (this) {
@@ -165,7 +165,7 @@ public final class JobRunner {
     lastingFailures = lasting.stream().limit(ReportJob.MAX_FAILURES).toList();
   }
 
-  /** Tenants choose the names, which must neither forge lines nor overflow the report. */
+  /** Sanitizes and truncates text with tenants' names, which could forge lines or be very long. */
   public static String printable(String text) {
     return printable(text, MAX_MESSAGE_LENGTH);
   }

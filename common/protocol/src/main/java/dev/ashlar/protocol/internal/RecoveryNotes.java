@@ -21,7 +21,7 @@ public record RecoveryNotes(
     List<Change> changes,
     long omittedMs) {
   /**
-   * @param timeMs of a change after the newest backup that the inode has changed since
+   * @param timeMs when the inode changed; only its first change after each backup is recorded
    */
   public record Change(long inode, long timeMs) {}
 }

@@ -18,8 +18,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * How many hourly, daily, weekly, monthly and yearly snapshots stay. The first snapshot of a period
- * stands for it, and only periods that have one count, so a pause in the snapshots removes none.
+ * How many hourly, daily, weekly, monthly and yearly snapshots to keep. A period's first snapshot
+ * represents it. Periods without one do not count, so a pause in the schedule expires nothing.
  */
 @NullMarked
 public record Retention(Map<Period, Integer> counts) {
@@ -85,7 +85,7 @@ public record Retention(Map<Period, Integer> counts) {
     return counts.values().stream().mapToInt(Integer::intValue).sum();
   }
 
-  /** Adds the days, months and years that snapshots of these times span. */
+  /** Extends this retention to cover the days, months and years of snapshots with these times. */
   public Retention including(List<Instant> times) {
     Map<Period, Integer> more = new EnumMap<>(Period.class);
     more.putAll(counts);
@@ -102,7 +102,7 @@ public record Retention(Map<Period, Integer> counts) {
    * The snapshots that neither this retention nor {@code keepLast} keeps.
    *
    * @param oldestFirst in the order of their creation
-   * @param now later snapshots are counted apart, so that a clock that is ahead evicts no others
+   * @param now later snapshots count separately, so that a fast clock evicts no others
    */
   public <T> List<T> expired(
       List<T> oldestFirst, Function<T, Instant> time, int keepLast, Instant now) {

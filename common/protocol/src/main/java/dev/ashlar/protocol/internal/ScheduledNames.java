@@ -15,7 +15,7 @@ import org.jspecify.annotations.NullMarked;
 public final class ScheduledNames {
   public static final String PREFIX = "auto-";
 
-  /** A number is appended if the clock was set back, and the slot has come again. */
+  /** The numeric suffix appears if the clock was set back and the time slot was repeated. */
   private static final Pattern NAME = Pattern.compile(PREFIX + "[0-9]{8}-[0-9]{6}(\\.[0-9]+)?");
 
   private static final DateTimeFormatter TIME =
@@ -27,7 +27,7 @@ public final class ScheduledNames {
     return NAME.matcher(name).matches();
   }
 
-  /** The epoch for a name that is no date. */
+  /** The time in a name, or {@link Instant#EPOCH} if it has no valid date. */
   public static Instant time(String name) {
     try {
       return TIME.parse(name.substring(PREFIX.length()).split("\\.", -1)[0], Instant::from);

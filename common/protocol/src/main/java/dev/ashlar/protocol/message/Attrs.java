@@ -103,7 +103,7 @@ public final class Attrs {
         a.policy());
   }
 
-  /** The ctime after a change. It never falls, even if a writer with a fast clock set the last. */
+  /** The ctime after a change. It never decreases, even after a writer with a fast clock. */
   public static long changedNs(Attr a, long nowNs) {
     return a.changedNs() > nowNs ? a.changedNs() + 1 : nowNs;
   }

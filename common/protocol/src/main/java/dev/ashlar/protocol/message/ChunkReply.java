@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /** Replies from a chunk server. */
 public sealed interface ChunkReply extends Message {
   /**
-   * Received and checked, not yet durable.
+   * The bytes were received and checked, but are not durable yet.
    *
    * @param length of the block so far
    */
@@ -16,7 +16,7 @@ public sealed interface ChunkReply extends Message {
   record Written(long length) implements ChunkReply {}
 
   /**
-   * Durable as a whole.
+   * The whole block is durable.
    *
    * @param root CRC root over all slices
    * @param crcs every slice of the block, kept ones included, if it shares any with a base; else

@@ -14,11 +14,11 @@ public sealed interface ChunkRequest extends Message {
 
   /**
    * Adds bytes (the frame's payload) to the end of a staged block. Writes of one block come in
-   * order of offset; a repeated write of the same bytes is answered as done. Only the last write of
-   * a block may end inside a slice.
+   * order of offset; a repeated write of the same bytes succeeds. Only the last write of a block
+   * may end inside a slice.
    *
-   * @param base version whose first {@code keep} bytes this version shares, 0 for none; looked at
-   *     when offset == keep (the first write)
+   * @param base version whose first {@code keep} bytes this version shares, 0 for none; used when
+   *     offset == keep (the first write)
    * @param keep bytes shared with base, a multiple of the slice size
    * @param offset where the payload goes, from the start of the block, a multiple of the slice size
    * @param crcs CRC32C of each slice of the payload
@@ -64,7 +64,7 @@ public sealed interface ChunkRequest extends Message {
   record ReadBlocks(List<ReadBlock> reads) implements ChunkRequest {
     public static final int MAX_READS = 32;
 
-    /** The longest of the reads. */
+    /** The maximum length of each read. */
     public static final int MAX_BYTES = 64 << 10;
   }
 

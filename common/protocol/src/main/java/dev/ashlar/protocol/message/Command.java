@@ -65,10 +65,9 @@ public sealed interface Command {
   record AcquireLease(long inode) implements Command {}
 
   /**
-   * Chunks to write, at {@code first} and following. Where the file has a committed chunk, and
-   * {@code fresh} is false, its next version on its own group; else a new chunk on a group of the
-   * leader's choice. A staged chunk already there is dropped. Answered by {@link
-   * MasterReply.Allocated}.
+   * Stages chunks from index {@code first} on. Unless {@code fresh} is set, a committed chunk gets
+   * its next version on the same group; otherwise the leader picks a group for a new chunk. A
+   * staged chunk already there is dropped. Answered by {@link MasterReply.Allocated}.
    *
    * @param avoidGroups groups that just failed the client
    * @param groups leader fills
@@ -86,13 +85,13 @@ public sealed interface Command {
 
   /**
    * The commit of feature level 1; later levels have {@link CommitFiles}. Moves the file and all
-   * these chunks to their next version at once; refused whole if lease, epoch, versions or groups
-   * are not what the writer believes. Answered by AttrReply.
+   * these chunks to their next version at once; refused entirely if the writer's lease, epoch,
+   * versions or groups are out of date. Answered by AttrReply.
    *
    * @param size new size of the file
    * @param link if parent is not 0: also give the (staged) file this name, replacing a file of that
    *     name if {@code replace}
-   * @param release also give the lease back
+   * @param release also release the lease
    */
   @Tag(8)
   record Commit(

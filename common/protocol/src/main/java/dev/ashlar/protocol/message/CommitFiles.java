@@ -88,7 +88,7 @@ public record CommitFiles(
       implements Target {}
 
   /**
-   * Where a file appears, and what appears with it.
+   * The name to give a file, with its missing directories and its extended attributes.
    *
    * @param directories the path from {@code parent} to the file's directory. Missing ones are
    *     created with {@code directoryMode} and the file's owner. No symbolic link is followed.
@@ -105,7 +105,7 @@ public record CommitFiles(
 
     private static final int XATTR_BYTES_PER_UNIT = 256;
 
-    /** So that a command creates no more directories than files, which cost as much. */
+    /** The weight of a directory. It keeps a command from creating more directories than files. */
     private static final int DIRECTORY_WEIGHT = 4;
 
     /** A name directly in a directory, without extended attributes. */
@@ -114,7 +114,7 @@ public record CommitFiles(
           parent, List.of(), 0, name, replace ? Condition.ANY : Condition.ABSENT, List.of());
     }
 
-    /** Four for each directory, and one for each started 256 bytes of each extended attribute. */
+    /** The cost of this name: 4 per directory, and 1 per started 256 bytes of each attribute. */
     public int weight() {
       return DIRECTORY_WEIGHT * directories.size()
           + xattrs.stream()
@@ -124,8 +124,8 @@ public record CommitFiles(
   }
 
   /**
-   * What a name must refer to for the commit to take it: this version of this file. The commit
-   * fails with EXISTS if the name refers to anything else, and with NOT_FOUND if it is free.
+   * A precondition of a commit: the name must refer to this version of this file. The commit fails
+   * with EXISTS if the name refers to anything else, and with NOT_FOUND if it is free.
    */
   public record Condition(long inode, long version) {
     /** The name may be free, or refer to anything but a directory. */

@@ -50,7 +50,7 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
   record ListChunkCandidates(long after, int limit) implements ExtentRequest {}
 
   /**
-   * The chunks with a narrow code that only snapshots have, in id order. Answered by {@link
+   * The chunks with a narrow code that only snapshots refer to, in id order. Answered by {@link
    * ExtentReply.ChunkCandidates}, each with the policy that it should get.
    */
   @Tag(3107)

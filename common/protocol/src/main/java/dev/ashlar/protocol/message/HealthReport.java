@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record HealthReport(
     List<HealthReason> reasons, Tolerance tolerance, @Nullable Provisioning volumes) {
-  /** Without volumes. */
+  /** A report without volume totals. */
   public HealthReport(List<HealthReason> reasons, Tolerance tolerance) {
     this(reasons, tolerance, null);
   }
@@ -25,7 +25,7 @@ public record HealthReport(
    * @param overcommittedBytes by how much their unallocated blocks exceed the free space
    */
   public record Provisioning(long count, long sizeBytes, long usedBytes, long overcommittedBytes) {
-    /** On a cluster without free space. */
+    /** The totals on a cluster without free space. */
     public Provisioning(long count, long sizeBytes, long usedBytes) {
       this(count, sizeBytes, usedBytes, Math.max(0, sizeBytes - usedBytes));
     }

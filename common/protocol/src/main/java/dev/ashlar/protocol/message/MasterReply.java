@@ -273,7 +273,7 @@ public sealed interface MasterReply extends Message {
       long scrubRequest,
       List<Probe> probes)
       implements MasterReply {
-    /** As a master of feature level 1 sends them. */
+    /** The form that a master of feature level 1 sends. */
     public Orders(
         long cluster,
         List<TokenKey> keys,

@@ -100,7 +100,7 @@ public sealed interface MasterRequest extends Message {
    * Answered by {@link MasterReply.Files}.
    *
    * @param firstChunk of the file {@code after + 1} only the chunks from this index on are wanted
-   * @param chunks at most so many of one file; 0: as many as one answer may hold
+   * @param chunks the maximum per file; 0 for as many as fit in a reply
    */
   @Tag(111)
   record ScanFiles(long after, int limit, int firstChunk, int chunks) implements MasterRequest {
@@ -137,7 +137,7 @@ public sealed interface MasterRequest extends Message {
   record ReportBad(BlockKey block, long disk, String reason) implements MasterRequest {}
 
   /**
-   * A token for all chunks, for fsck. That of a client can only inspect them. Answered by {@link
+   * A token for all chunks, for fsck. A client's token can only inspect them. Answered by {@link
    * MasterReply.TokenReply}.
    */
   @Tag(114)
@@ -173,8 +173,8 @@ public sealed interface MasterRequest extends Message {
   record Administer(String action, List<String> arguments) implements MasterRequest {}
 
   /**
-   * From one master to another before it joins or forms a cluster, while it has no vote yet;
-   * answered by any master at any time, with {@link MasterReply.Introduced}.
+   * Sent by a master to another before it joins or forms a cluster, and so cannot vote. Answered by
+   * any master at any time, with {@link MasterReply.Introduced}.
    *
    * @param incarnation random number of the caller's directory, not 0
    */
@@ -182,8 +182,8 @@ public sealed interface MasterRequest extends Message {
   record Introduce(String name, long incarnation) implements MasterRequest {}
 
   /**
-   * Why these blocks may be on this disk, for fsck: at most 1,000 of one disk. Changes nothing.
-   * Answered by {@link MasterReply.Explained}.
+   * Classifies up to 1,000 blocks of one disk, for fsck. Changes nothing. Answered by {@link
+   * MasterReply.Explained}.
    *
    * @param blocks as {@link ChunkRequest.ListBlocks} gave them
    */
@@ -292,7 +292,7 @@ public sealed interface MasterRequest extends Message {
           0);
     }
 
-    /** As a server of feature level 1 sends it. */
+    /** The form that a server of feature level 1 sends. */
     public Heartbeat(
         String server,
         String address,
@@ -374,7 +374,7 @@ public sealed interface MasterRequest extends Message {
    * One disk of a server.
    *
    * @param disk id kept in the disk's own directory
-   * @param path where the server has it, for people
+   * @param path its directory on the server, for display
    * @param usedBytes Ashlar's own log and index, without other users of the file system
    * @param history null unless the disk is open, and from servers of feature level 1
    * @param fileSystem null if unknown

@@ -23,8 +23,8 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
    * The work of one maintenance process.
    *
    * @param primary whether it runs the jobs that run once per cluster
-   * @param share its position among the {@code shares} processes that divide the other jobs
-   * @param narrowChunks how many wait to be re-encoded
+   * @param share its index among the {@code shares} processes that divide the other jobs
+   * @param narrowChunks the chunks with a narrow code that await re-encoding
    * @param compactionRequests changes when a client has begun to wait for compaction
    */
   @Tag(4199)

@@ -40,7 +40,7 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** Fails with EXISTS if another key has the name. Answered by Done. */
   @Tag(3202)
   record CreateAccessKey(AccessKey key, String secret) implements ObjectCommand {
-    /** The audit log shows commands. */
+    /** Omits the secret, because the audit log prints commands. */
     @Override
     public String toString() {
       return "CreateAccessKey[" + key + "]";

@@ -44,7 +44,7 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   record Item(String key, @Nullable Node node) {}
 
   /**
-   * @param next where the listing continues; null at its end. A page may be short or empty before
+   * @param next where the listing continues; null at its end. Earlier pages may be short or empty
    */
   @Tag(3221)
   record Page(List<Item> items, byte @Nullable [] next) implements ObjectReply {}

@@ -34,7 +34,7 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   @Tag(3211)
   record ListObjects(long bucket, String prefix, String delimiter, byte[] from, int limit)
       implements ObjectRequest {
-    /** The key of the directory that has all keys with the prefix. */
+    /** The key of the deepest directory that contains all keys with the prefix. */
     public String directoryKey() {
       return prefix.substring(0, prefix.lastIndexOf('/') + 1);
     }

@@ -19,12 +19,12 @@ public sealed interface PosixCommand extends Command.Extension {
    */
   record Hold(long clientLease, long id) {}
 
-  /** The order is the wire format: append only. */
+  /** Whether a hold wants the write lease. The order is the wire format: append only. */
   enum LeaseWish {
     NONE,
     /** Takes the write lease if nobody has it. */
     IF_FREE,
-    /** Otherwise recalls it and joins the queue; see {@link PosixRequest.AwaitLease}. */
+    /** Takes it if free, or else recalls it and queues; see {@link PosixRequest.AwaitLease}. */
     RECALL
   }
 

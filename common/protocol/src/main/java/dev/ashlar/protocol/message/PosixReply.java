@@ -69,8 +69,8 @@ public sealed interface PosixReply extends MasterReply.Posix {
   record Resumed(long[] revoked) implements PosixReply {}
 
   /**
-   * @param end the sender may use the numbers between the directory's and this. 0 if the directory
-   *     was created without a delegation
+   * @param end the end of the delegated inode numbers, which start at the directory's. 0 if the
+   *     directory was created without a delegation
    * @param policy that of new files in the directory
    */
   @Tag(3034)

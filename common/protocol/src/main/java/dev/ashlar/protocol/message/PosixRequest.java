@@ -44,7 +44,7 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
     /** The position of the next change. */
     public static final long NOW = -1;
 
-    /** The most {@link #files}. */
+    /** The maximum length of {@link #files}. */
     public static final int MAX_FILES = 4_096;
 
     public ReadChanges(

@@ -18,8 +18,8 @@ public sealed interface ScrubReply extends MasterReply.Scrub {
       long disk, String server, String path, long usedBytes, @Nullable ScrubReport report) {}
 
   /**
-   * @param place of the committed version with a read token; null, and policy empty, if there is
-   *     none
+   * @param place the location and read token of the committed version; null if the chunk has none,
+   *     and the policy is then empty
    */
   @Tag(1351)
   record Located(String policy, @Nullable ChunkPlace place) implements ScrubReply {}

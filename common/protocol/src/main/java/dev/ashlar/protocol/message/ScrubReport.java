@@ -11,7 +11,7 @@ package dev.ashlar.protocol.message;
  */
 public record ScrubReport(
     Pass checksums, Pass parity, long damagedBlocks, long skippedChunks, long[] mismatchedChunks) {
-  /** For mismatches that the scrub found before the cluster was able to repair them. */
+  /** The advice for mismatches that the scrub found before the cluster could repair them. */
   public static final String MISMATCH_REMEDY =
       "Finish the upgrade with 'ashlar upgrade', then 'ashlar scrub start' repairs them";
 
@@ -24,7 +24,7 @@ public record ScrubReport(
    */
   public record Pass(
       long request, Activity activity, long doneBytes, long completedMs, boolean overdue) {
-    /** Before the saved progress was read. */
+    /** Reported until the saved progress has been read. */
     public static final Pass UNKNOWN = new Pass(0, Activity.IDLE, 0, 0, false);
   }
 

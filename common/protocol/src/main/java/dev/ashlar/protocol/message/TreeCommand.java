@@ -23,10 +23,10 @@ public sealed interface TreeCommand extends Command.Extension {
   @Tag(3100)
   record CreateSnapshot(long directory, String name, long guid, boolean recall, long replaces)
       implements TreeCommand {
-    /** From this many snapshots on, a cluster takes no further one for a limited client. */
+    /** At this many snapshots in a cluster, restricted clients can create no more. */
     public static final int UNRESERVED = 14_336;
 
-    /** The rest of a cluster's snapshots, of which each schedule gets a share. */
+    /** The snapshots reserved beyond that limit, of which each schedule gets a share. */
     public static final int RESERVE = 2_048;
   }
 
@@ -99,8 +99,8 @@ public sealed interface TreeCommand extends Command.Extension {
   record ReleaseSnapshot(long directory, String name, String holder) implements TreeCommand {}
 
   /**
-   * Lets the sender's session exceed the quotas while it rebuilds a tree. A sender that is no admin
-   * gets at most as much again as each quota allows. Zeros end the overdraft.
+   * Lets the sender's session exceed the quotas while it rebuilds a tree. A sender other than an
+   * admin can at most double each quota. Zeros end the overdraft.
    */
   @Tag(4160)
   record Overdraw(long directory, long bytes, long files) implements TreeCommand {}

@@ -152,8 +152,8 @@ public sealed interface TreeReply extends MasterReply.Tree {
   record ProtectionPage(List<Protection> protections, byte[] next) implements TreeReply {}
 
   /**
-   * @param earlier files of the earlier snapshot that have some of the data
-   * @param shared whether another file of the same snapshot has some of it
+   * @param earlier files of the earlier snapshot that share some of the data
+   * @param shared whether another file of the same snapshot shares some of it
    * @param next 0 on the last page
    */
   @Tag(4131)

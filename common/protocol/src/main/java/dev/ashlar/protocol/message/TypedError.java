@@ -6,7 +6,7 @@ import dev.ashlar.protocol.ErrorReason;
 
 /**
  * An {@link ErrorReply} with a reason. As a message it has the tag of ErrorReply, so releases
- * before 0.5.0 read it as one. It is a record of its own because the library returns ErrorReply.
+ * before 0.5.0 read it as one. It is separate because the public ErrorReply cannot change.
  *
  * @param reasonNumber the position of the {@link ErrorReason}, counted from 1
  */

@@ -178,7 +178,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     close(TlsFailure.refusal(untrusted(TlsFailure.NOT_TLS.text())));
   }
 
-  /** A mismatch of the two sides is a refusal. A fault of the server alone is an outage. */
+  /** Reports an untrusted or rejected certificate as a refusal, and other failures as an outage. */
   @Override
   public void onHandshakeFailure(Throwable cause) {
     String message = untrusted(TlsFailure.describe(cause));

@@ -24,13 +24,13 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public final class FailoverWatch {
-  /** Less than an election takes, and more than nearly any request. */
+  /** The wait before probing other masters: below an election's time, above most requests'. */
   private static final long SILENCE_NS = 600_000_000;
 
   private static final long POLL_NS = 50_000_000;
   private static final long PROBE_PAUSE_NS = 150_000_000;
 
-  /** A guessed address that is not confirmed most likely has no master. */
+  /** The pause between probes of a guessed address, which most likely has no master. */
   private static final long GUESS_PAUSE_NS = 30_000_000_000L;
 
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);

@@ -37,7 +37,7 @@ final class Greeting {
         .writeByte(role);
   }
 
-  /** As in "a chunk server". */
+  /** The role's name for messages, such as "a chunk server". */
   static String name(Role role) {
     return "a " + role.name().toLowerCase(Locale.ROOT).replace('_', ' ');
   }

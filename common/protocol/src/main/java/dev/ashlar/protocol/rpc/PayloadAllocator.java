@@ -14,7 +14,7 @@ final class PayloadAllocator implements RecvByteBufAllocator {
   /** Shorter payloads come in an ordinary buffer, with what follows them. */
   static final int MIN_BYTES = 32 << 10;
 
-  /** From this size on, one system call more costs less than copying the start of a payload. */
+  /** From this size on, an extra system call costs less than copying the start of a payload. */
   static final int STREAM_BYTES = 128 << 10;
 
   /** Enough for the prefix and header of the largest block write. */

@@ -32,7 +32,7 @@ public final class PayloadPool {
   private static final long EVEN_SLOTS = 0x5555_5555_5555_5555L;
   private static final long TRIM_SECONDS = 3;
 
-  /** Trimmed by the JDK's timer, a daemon: Netty's would keep a program from ending. */
+  /** Trimmed by the JDK's daemon timer, because Netty's timer would keep the JVM from exiting. */
   private static final PayloadPool SHARED =
       new PayloadPool(
           CompletableFuture.delayedExecutor(TRIM_SECONDS, TimeUnit.SECONDS, Runnable::run));

@@ -68,7 +68,7 @@ final class TlsFeeder extends ChannelDuplexHandler {
     }
   }
 
-  /** Stays busy: nothing may follow a partial frame. */
+  /** Fails the connection and stays {@link #busy}, since nothing may follow a partial frame. */
   private void fail(ChannelHandlerContext ctx, Throwable cause) {
     queue.removeAndFailAll(cause);
     var _ = ctx.close();

@@ -28,7 +28,7 @@ final class TlsGate extends ChannelInboundHandlerAdapter {
 
   private static final long CLOSE_NOTIFY_MS = 100;
 
-  /** The connection behind the gate. It closes the channel after all events but the first. */
+  /** The connection behind the gate. It closes the channel after each failure event. */
   interface Listener {
     void onAuthenticated(PeerIdentity peer);
 

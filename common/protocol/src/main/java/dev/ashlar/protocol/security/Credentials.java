@@ -136,7 +136,7 @@ public final class Credentials {
     log().info("Reloaded the credentials of {}, valid until {}", renewed, renewed.expires());
   }
 
-  /** Not a constant: programs load their credentials before they configure logging. */
+  /** Not a static field, because programs load their credentials before they configure logging. */
   private static Logger log() {
     return LoggerFactory.getLogger(Credentials.class);
   }

@@ -12,7 +12,7 @@ public final class Exposure {
 
   private Exposure() {}
 
-  /** Logs it, unless there are credentials or the address is local to this machine. */
+  /** Logs the warning, unless there are credentials or the address is local to this machine. */
   public static void warnIfOpen(
       String server, SocketAddress address, @Nullable Credentials credentials) {
     if (credentials == null

@@ -43,7 +43,7 @@ public final class ContentService {
   /** Limits the retries when a file is replaced while it is being opened. */
   private static final int OPEN_ATTEMPTS = 10;
 
-  /** The extents that come with an object. */
+  /** The most extents that are returned when an S3 object is opened. */
   private static final int FIRST_EXTENTS = 16;
 
   /**

@@ -40,7 +40,7 @@ public final class ExtentAllocations {
     };
   }
 
-  /** A commit must not fail or wait because its follow-up allocation cannot be placed. */
+  /** Places a commit's follow-up allocation if it can, since the commit must not fail or wait. */
   private static Allocation placedIfPossible(
       Allocation a, Metadata metadata, GroupChooser chooser) {
     try {

@@ -32,8 +32,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds retired extents and deleted files that neither a reader nor a snapshot needs. Each call
- * scans a bounded number of rows and continues where the last one stopped. A file whose rest only
- * snapshots need leaves its queue, until it changes or one of them is deleted. Not thread-safe.
+ * scans a bounded number of rows and continues where the last one stopped. A file whose remaining
+ * extents only snapshots need leaves its queue, until it changes or one of them is deleted. Not
+ * thread-safe.
  *
  * <p>Pins are read after the transaction began. A reader or a snapshot that is not among them
  * therefore has a version at least as new as the one seen here, and those versions are all kept.
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 public final class ReclaimPlanner {
   private static final int ROWS_PER_CALL = 16 * Reclamation.ROWS_PER_COMMAND;
 
-  /** Finding the snapshots of a file takes a walk in each. This bounds those of one queue. */
+  /** The most rows that snapshot lookups read per queue. Each file takes a walk per snapshot. */
   private static final int READS_PER_CALL = 8 * ROWS_PER_CALL;
 
   private final ReadPins pins;
@@ -78,7 +79,7 @@ public final class ReclaimPlanner {
     return round.commands();
   }
 
-  /** One call. */
+  /** The state of one call of {@link ReclaimPlanner#plan}. */
   private final class Round {
     private final Tables t;
     private final Retention retention;
@@ -92,7 +93,7 @@ public final class ReclaimPlanner {
       retention = new Retention(t);
     }
 
-    /** The walks for the first file are free, because the later files share them. */
+    /** The snapshots that keep a file. The first call is exempt from the read limit. */
     private List<Retention.Holder> holders(long inode) {
       List<Retention.Holder> holders = retention.holders(inode);
       maxReads = Math.min(maxReads, t.reads().rows() + READS_PER_CALL);
@@ -100,7 +101,7 @@ public final class ReclaimPlanner {
     }
 
     void planRetired() {
-      // Until the files are counted, their queue is incomplete.
+      // REWRITTEN_FILES is incomplete until the first usage count has finished.
       Table queue =
           UsageLedger.cursor(t) == UsageLedger.COUNTED
               ? Table.REWRITTEN_FILES
@@ -170,8 +171,8 @@ public final class ReclaimPlanner {
     }
 
     /**
-     * A file that keeps changing stays queued, and costs a command only if its figures have
-     * changed.
+     * Records the bytes that snapshots keep of a file. A file that keeps changing stays queued, and
+     * needs a command only if those counts have changed.
      */
     private void finish(FileScan file) {
       boolean settled = file.onlyForSnapshots && file.stamp == ExtentRows.Stamp.of(t, file.inode);

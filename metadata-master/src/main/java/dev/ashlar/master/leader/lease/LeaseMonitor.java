@@ -206,7 +206,10 @@ public final class LeaseMonitor {
     leases.put(epoch, now + termNs);
   }
 
-  /** A write lease shares the fate of its client lease, unless the client renews only that. */
+  /**
+   * Whether an expired lease is in a grace period. A write lease shares that of its client lease,
+   * unless the client renews only the latter.
+   */
   private synchronized boolean isInGrace(Tables t, long epoch, long now) {
     LeaseOwner owner = t.leaseOwner(epoch);
     if (owner == null || !ClientLeases.isClientLease(owner)) {
@@ -221,7 +224,7 @@ public final class LeaseMonitor {
             < TimeUnit.SECONDS.toNanos(grace.graceSeconds());
   }
 
-  /** Does nothing for a write lease. */
+  /** Starts the grace period of a client lease. Does nothing for a write lease. */
   private void lapse(long epoch, BooleanSupplier spaceIsShort) {
     LeaseGrace.Row grace = metadata.read(txn -> LeaseGrace.find(new Tables(txn), epoch));
     if (grace == null) {

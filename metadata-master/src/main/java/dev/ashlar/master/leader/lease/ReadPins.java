@@ -10,8 +10,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What readers have open. A pin keeps the extents of one version of a file. Level 1 has no retired
- * extents, so a pin can also keep the blocks that the file released from some time on.
+ * The file versions that readers have open. A pin keeps the extents of one version of a file. Level
+ * 1 has no retired extents, so a pin can also keep the blocks that the file released from some time
+ * on.
  *
  * <p>This is soft state: a pin lasts one lease term unless it is renewed, and a new leader reclaims
  * nothing until readers have had a term to renew theirs. Thread-safe.
@@ -30,7 +31,7 @@ public final class ReadPins {
     long untilNs;
     long keepsBlocksFromNs = Long.MAX_VALUE;
 
-    /** The level-1 pack that is pinned as long as this is. */
+    /** The pin of the file's level-1 pack, which is renewed together with this one. */
     @Nullable Pin pack;
 
     /** The restricted callers that opened this version. */

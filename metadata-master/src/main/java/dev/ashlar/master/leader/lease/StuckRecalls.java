@@ -21,7 +21,7 @@ final class StuckRecalls {
 
   private final Metadata metadata;
 
-  /** Since when each recalled delegation has had its sequence number. */
+  /** When each recalled delegation last made progress. */
   private Map<PosixLogCommand.RevokeDelegation, Long> sinceNs = Map.of();
 
   StuckRecalls(Metadata metadata) {

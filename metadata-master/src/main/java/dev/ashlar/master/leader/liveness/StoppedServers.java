@@ -69,8 +69,8 @@ public final class StoppedServers {
   }
 
   /**
-   * The servers to avoid. Several unannounced ones suggest a restart of the whole cluster, where a
-   * short wait is better than chunks on the few disks that are up, so none of those is returned.
+   * The servers to avoid. If several have stopped outside maintenance, they are not avoided: the
+   * whole cluster is probably restarting, and a short wait beats placing chunks on a few disks.
    */
   public synchronized Set<String> toAvoid(Topology topology) {
     stopped.retainAll(topology.servers().keySet());

@@ -58,7 +58,7 @@ public final class LongPolls {
     try {
       PosixQueries.Evaluation result =
           metadata.read(txn -> PosixQueries.evaluate(new Tables(txn), changes, request));
-      // A watcher that is not behind is rate-limited even if it has changes to fetch.
+      // Only a lagging watcher is answered at once. Others are rate-limited, even with changes.
       boolean urgent =
           result.reply() instanceof PosixReply.ChangePage page
               ? page.gap() || page.more()
@@ -141,7 +141,7 @@ public final class LongPolls {
     others.forEach(poll -> poll.reply.completeExceptionally(failure));
   }
 
-  /** For example, the store was closed. */
+  /** The error for a poll that cannot read the store, for example because it was closed. */
   private static AshlarException unreadable(Throwable cause) {
     return new AshlarException(
         ErrorCode.RETRY, "The master cannot read its metadata: " + cause, cause);

@@ -29,7 +29,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class ParkedPolls {
   /**
-   * 250 early replies a second to all watchers together. Each is answered by its deadline anyway.
+   * Limits early replies to 250 a second for all watchers. Each is answered by its deadline anyway.
    */
   private static final long REPLY_INTERVAL_NS = 4_000_000;
 
@@ -61,7 +61,7 @@ final class ParkedPolls {
   /** Polls for a lock or a lease, which only clients that are blocked send. */
   private final Set<Poll> blocked = new LinkedHashSet<>();
 
-  /** No watcher without news is concerned by a change before this position. */
+  /** The change log position up to which idle watchers have no relevant change. */
   private long position;
 
   private long nextReplyNs;
@@ -81,7 +81,7 @@ final class ParkedPolls {
     return byDueTime.first().dueNs;
   }
 
-  /** Adds new polls, and answers all that have news or are due. */
+  /** Adds new polls, and answers all that have a result or have reached their deadline. */
   void round(Tables t, List<Poll> arrivals, long nowNs) {
     followChanges(t, nowNs);
     for (Poll poll : arrivals) {
@@ -140,7 +140,7 @@ final class ParkedPolls {
     return polls;
   }
 
-  /** Gives a watcher with news the next free time for a reply. */
+  /** Schedules the reply to a watcher with changes in the next free slot of the rate limit. */
   private void schedule(Poll poll, ReadChanges request, long nowNs) {
     index(poll, false);
     poll.request = request;

@@ -68,7 +68,7 @@ public final class SnapshotManager implements AutoCloseable {
   /** Files to set aside once a new copy replaces them. */
   private volatile List<Snapshot> damaged = List.of();
 
-  /** A copy was requested that reaches this entry. */
+  /** The log index that a requested copy must reach. */
   private volatile long wanted = -1;
 
   /** Ratis may drop its log up to here. */
@@ -126,7 +126,7 @@ public final class SnapshotManager implements AutoCloseable {
     }
   }
 
-  /** A follower refused a file, perhaps because it is damaged. */
+  /** Verifies the files again, because a follower refused one that may be damaged. */
   public void verifyAgain() {
     if (verifyRequests.availablePermits() == 0) {
       verifyRequests.release();
@@ -194,12 +194,12 @@ public final class SnapshotManager implements AutoCloseable {
     }
   }
 
-  /** A follower has accepted a part of the snapshot, and will need the log that follows it. */
+  /** Records that a follower is receiving the snapshot, and will need the log after it. */
   public void sending() {
     sentNs = System.nanoTime();
   }
 
-  /** Keeping more log than the store's size would cost more than sending the snapshot again. */
+  /** Whether to keep the log for a follower. Beyond the store's size, resending is cheaper. */
   private boolean followerNeeds(List<SnapshotPolicy.Closed> log) throws IOException {
     long bytes = log.stream().mapToLong(SnapshotPolicy.Closed::bytes).sum();
     return System.nanoTime() - sentNs < CATCH_UP.toNanos()
@@ -261,9 +261,7 @@ public final class SnapshotManager implements AutoCloseable {
     return index;
   }
 
-  /**
-   * Ratis is about to read the index of the snapshot by itself: at the start, or after an install.
-   */
+  /** Call before Ratis reads the snapshot index on its own: at startup, or after an install. */
   public void loaded() {
     reported = Math.max(reported, finished());
   }

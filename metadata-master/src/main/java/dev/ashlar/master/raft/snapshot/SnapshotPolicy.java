@@ -9,10 +9,10 @@ import java.util.List;
  * of the last copy.
  */
 record SnapshotPolicy(RaftSettings settings) {
-  /** Closed segments that are kept for followers that fall behind, at most. */
+  /** The most closed segments that are kept for followers that fall behind. */
   private static final int SEGMENTS_KEPT = 3;
 
-  /** This much log allows a copy even if it has few entries. */
+  /** This many log segments justify a copy even if they have few entries. */
   private static final int SEGMENTS_PER_COPY = 32;
 
   /** Bytes that may be copied for each byte of log. More would shorten the replay in a repair. */
@@ -21,7 +21,7 @@ record SnapshotPolicy(RaftSettings settings) {
   /** A closed segment of the log. */
   record Closed(long lastIndex, long bytes) {}
 
-  /** The last entry that Ratis may drop once a snapshot has it; -1 if none. Oldest first. */
+  /** The last entry that Ratis may drop after a snapshot, or -1. Segments are oldest first. */
   long expendable(List<Closed> segments, long applied) {
     long newer = 0;
     for (Closed s : segments.reversed()) {

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * damaged file.
  */
 public final class SnapshotStorage implements StateMachineStorage {
-  /** The older copy may still be on its way to a follower. */
+  /** Two, because the older copy may still be in transfer to a follower. */
   private static final int COPIES_KEPT = 2;
 
   private final Path dir;
@@ -114,7 +114,7 @@ public final class SnapshotStorage implements StateMachineStorage {
     }
   }
 
-  /** Ratis calls this on the thread that applies entries, which must not wait for deletions. */
+  /** Does nothing: Ratis calls this on its apply thread, which must not wait for deletions. */
   @Override
   public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) {}
 

@@ -186,7 +186,7 @@ public final class PeerRpc implements RaftServerRpc {
     return reply;
   }
 
-  /** Appends, and keeps a mark in {@link #unwritten} until the write has finished or failed. */
+  /** Appends, and tracks the request in {@link #unwritten} until the write finishes or fails. */
   private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request)
       throws IOException {
     Object mark = new Object();
@@ -277,9 +277,9 @@ public final class PeerRpc implements RaftServerRpc {
   }
 
   /**
-   * Leaves a follower's NOT_LEADER to a separate heartbeat. An appender would take Ratis's lock to
-   * report it, and a leader that steps down holds that lock while it waits, for up to 5 s, for its
-   * appenders to stop.
+   * Reports a follower's NOT_LEADER reply through a separate heartbeat. An appender would take
+   * Ratis's lock to report it, and a leader that steps down holds that lock while it waits, for up
+   * to 5 s, for its appenders to stop.
    */
   private IOException rejected(RaftPeerId follower) {
     LogAppender appender = appenders.get(follower);

@@ -73,7 +73,7 @@ public final class PeerServer implements Closeable {
     socket = new ServerSocket();
   }
 
-  /** Leaves most connections to authenticated masters. */
+  /** Limits unauthenticated connections, so that most stay available to masters. */
   static HandshakeLimit newHandshakeLimit() {
     return new HandshakeLimit(MAX_CONNECTIONS / 4, Duration.ofMillis(GREETING_MS));
   }

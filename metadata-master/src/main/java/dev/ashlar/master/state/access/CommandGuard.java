@@ -157,7 +157,7 @@ public final class CommandGuard {
       }
       case PosixCommand.RenameWithWhiteout m -> {
         entries.rename(m.rename());
-        // A volume limit allows only files.
+        // Check the parent too: credentials for a volume may create only regular files.
         permissions.require(m.rename().parent(), Mode.WRITE | Mode.SEARCH);
         return newInodes.assignOwner(m);
       }

@@ -59,7 +59,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
     }
   }
 
-  /** Directories below the first missing one are the caller's own, so only their names matter. */
+  /** Checks a commit's name. The caller will own the missing directories, so only names matter. */
   void link(CommitFiles.Name name) {
     long parent = name.parent();
     for (Iterator<String> directories = name.directories().iterator(); directories.hasNext(); ) {

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 /**
  * The position of a name in the tree, as far as it decides access.
  *
- * @param path stops growing once it is longer than any credential's limit, except by a name that
- *     closes it
+ * @param path truncated once it is longer than any credential's path, except for the name of the S3
+ *     uploads directory
  * @param gates the distinct modes of the ancestors that not every user may search
  */
 record Location(String path, List<Mode> gates) {

@@ -16,7 +16,7 @@ record NewInodes(Tables t, Caller caller) {
   private static final int PRIVATE_DIRECTORY = 0700;
 
   Command.Mkdir assignOwner(Command.Mkdir m) {
-    // The owner of the directory of volumes would control those of everyone else.
+    // Root owns the directory of volumes, because its owner controls every user's volumes.
     return isVolumeDirectory(m.parent(), m.name())
         ? new Command.Mkdir(m.parent(), m.name(), PRIVATE_DIRECTORY, 0, 0)
         : new Command.Mkdir(m.parent(), m.name(), m.mode(), uid(m.uid()), gid(m.gid()));

@@ -71,7 +71,7 @@ public final class Permissions {
 
   /** Whether a write by this caller must clear the file's set-user-ID or set-group-ID bit. */
   boolean losesSetId(Attr file) {
-    // Below level 4, an owner in the file's group kept them.
+    // Below level 4, an owner in the file's group kept the set-ID bits.
     return caller.uid() != 0
         && withoutSetId(file.mode(), file.gid()) != (file.mode() & 07777)
         && (file.uid() != caller.uid()
@@ -229,7 +229,7 @@ public final class Permissions {
     return entry;
   }
 
-  /** Like fchmod, also passes for an owner who has the file open and can no longer reach it. */
+  /** Requires ownership. As with fchmod, an open file need not be reachable by its path. */
   void requireOwnerToChange(InodeRow row, String action) {
     boolean owner = caller.uid() == 0 || caller.uid() == row.attr().uid();
     if (!owner || !Grants.any(t, caller, row.attr().inode(), STAT)) {

@@ -54,7 +54,7 @@ public record PrivateFiles(Tables t, String stager) {
     return owner != null && !owner.name().equals(stager);
   }
 
-  /** Whether no file but private ones refers to a chunk, which may not be committed yet. */
+  /** Whether only private files refer to a chunk, which may not be committed yet. */
   public boolean containsChunk(long group, long chunk) {
     byte[] references = Table.CHUNK_REFERENCES.key(chunk);
     for (List<byte[]> next = t.keys(references, 1); !next.isEmpty(); ) {

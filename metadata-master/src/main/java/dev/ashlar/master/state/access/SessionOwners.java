@@ -28,7 +28,7 @@ public final class SessionOwners {
     return t.get(Caller.class, Table.SESSION_OWNERS.key(client));
   }
 
-  /** The answer to a command that the caller must not send in this session, or null. */
+  /** The error for a command that the caller may not send in this session, or null. */
   public static @Nullable ErrorReply refusal(Tables t, Caller caller, long client) {
     Caller owner = of(t, client);
     if (isForeign(t, caller, client, owner)) {

@@ -29,7 +29,7 @@ public final class Tombstones {
             Table.TOMBSTONES.key(attr.inode()),
             new Tombstone(Location.of(c, file), Mode.of(c, attr)));
       } catch (Refusal tooDeep) {
-        // Deletion must always work, and restricted callers cannot have opened such a file.
+        // Skip the tombstone: deletion must work, and no restricted caller can open so deep a file.
       }
     }
   }

@@ -38,7 +38,7 @@ public final class BlockCommands {
     m.blocks().forEach(b -> change(b, false));
   }
 
-  /** Healing then rebuilds the wrong blocks, which must match the new roots. */
+  /** Records the correct parity roots. Healing then rebuilds the wrong blocks to match them. */
   public void correctParity(ScrubRequest.CorrectParity m) {
     c.requireLevel(FeatureLevel.PARITY_REPAIR, "Repairing parity");
     ChunkRow row = c.chunkById(m.group(), m.chunk());
@@ -77,7 +77,7 @@ public final class BlockCommands {
     }
     ChunkOwner owner = c.stagedOwner(row.chunk());
     if (!present && owner != null) {
-      unshare(owner, row, b);
+      markStagedBad(owner, row, b);
     }
     ChunkRow changed = changed(row, group, b.disk(), index, present);
     if (changed != null
@@ -90,7 +90,7 @@ public final class BlockCommands {
    * Marks the block as bad in a staged version that may share its bytes. They remain bad there even
    * if the block is rebuilt before the commit.
    */
-  private void unshare(ChunkOwner owner, ChunkRow row, DiskBlock b) {
+  private void markStagedBad(ChunkOwner owner, ChunkRow row, DiskBlock b) {
     StagedRow next = c.staged(owner.inode(), owner.index());
     int index = b.block().index();
     if (next != null

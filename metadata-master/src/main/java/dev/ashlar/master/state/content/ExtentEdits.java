@@ -54,7 +54,7 @@ public final class ExtentEdits {
 
   /**
    * The attributes after a commit or a fold. Journaled writes have been durable and visible since
-   * their fsync, so their ctime is the one that the writer has shown since then.
+   * their fsync, so they keep the ctime that the writer has reported since then.
    */
   static Attr nextVersion(Changes c, Attr file, long size, long modifiedNs) {
     boolean folded = c.bytes(Table.WRITER_VERSIONS.key(file.inode())) != null;

@@ -138,7 +138,7 @@ public final class FileCommits {
     return edits;
   }
 
-  /** Checks the next version of a leased file. If all is well, clears the set-ID bits it loses. */
+  /** Validates the next version of a leased file, and clears set-ID bits as a write requires. */
   private InodeRow check(Leased target, File next) {
     leases.require(target.inode(), target.epoch(), client);
     Name name = next.name();
@@ -216,7 +216,7 @@ public final class FileCommits {
     };
   }
 
-  /** Refuses before it changes anything, because the other files of the pack go ahead. */
+  /** Replaces a file's content. Validates first, because a refusal does not undo the pack. */
   private Attr replaceContent(Leased target, File next, Map<Integer, ChunkRow> chunks) {
     InodeRow file = check(target, next);
     namer.checkQuota(file, null, next::edits, next.size());
@@ -240,7 +240,7 @@ public final class FileCommits {
     return namer.finish(target.inode(), null, target.release());
   }
 
-  /** Refuses before it changes anything, because the other files of the pack go ahead. */
+  /** Creates a file. Validates first, because a refusal does not undo the pack. */
   private Attr create(Created requested, File file, Map<Integer, ChunkRow> chunks) {
     Name name = Objects.requireNonNull(file.name());
     if (guard != null) {
@@ -311,7 +311,7 @@ public final class FileCommits {
     c.putAttr(file, Attrs.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs()));
   }
 
-  /** A narrow code may stand in for a policy that has no more parity. */
+  /** Requires the pack to have the file's policy, or a narrow code with at least as much parity. */
   private static void requirePolicy(Name name, Policy wanted, Policy pack) {
     if (!pack.equals(wanted) && !(NarrowPolicy.isNarrow(pack) && pack.m() >= wanted.m())) {
       throw new Refusal(

@@ -51,7 +51,7 @@ public final class FileNamer {
     return link.parent() == 0 ? null : Name.of(link.parent(), link.name(), link.replace());
   }
 
-  /** Refuses unless a leased file can get this name, or can do without one. */
+  /** Refuses unless a leased file may get this name, or may stay without a new one. */
   public void check(InodeRow file, @Nullable Name name, boolean release) {
     boolean named = file.attr().links() > 0;
     if (name != null) {
@@ -159,7 +159,7 @@ public final class FileNamer {
           name,
           "is a directory, so a file cannot take its place");
     }
-    // A journal holds synced changes that the version does not count yet.
+    // A file with an open journal has synced changes beyond its version.
     if (condition.expectsFile()
         && (!condition.equals(new Condition(old.inode(), old.version()))
             || Journals.openOf(c, old.inode()) != null)) {
@@ -184,7 +184,7 @@ public final class FileNamer {
     return Inodes.existing(c, inode).attr();
   }
 
-  /** Gives a file a checked name, which another file loses if it has it. */
+  /** Links a file under a checked name, replacing any file of that name. */
   void link(long inode, Name name) {
     Attr file = Inodes.existing(c, inode).attr();
     long directory = createParents(name, file.uid(), file.gid());

@@ -49,7 +49,7 @@ public final class Holds {
   /** The stored form of a {@link PosixReply.Recall} that is not urgent. */
   record RecallRow(long hold, long epoch) {}
 
-  /** Passing a lease on reads all holds of its file. */
+  /** Limited, because handing over a lease reads all holds of its file. */
   private static final int MAX_PER_FILE = 16_384;
 
   private final Changes c;
@@ -113,7 +113,7 @@ public final class Holds {
     return new MasterReply.Opened(file, row(inode, hold).epoch, List.of());
   }
 
-  /** Holds a file without any check of it. */
+  /** Adds a hold without validating the file. */
   public void register(long client, Hold hold, long inode) {
     HeldFile known = c.get(HeldFile.class, key(Table.CLIENT_HOLDS, hold));
     if (known == null) {

@@ -124,7 +124,7 @@ public final class LeaseTable {
     return Inodes.policy(known == null ? file.policy() : known.policy());
   }
 
-  /** Drops the chunks that were staged under an epoch; those beyond the budget later. */
+  /** Drops the chunks that were staged under an epoch, deferring those beyond the budget. */
   public void dropStaged(Continuation.DropStaged rest) {
     byte[] from = Table.STAGED.key(rest.inode(), rest.slot());
     int limit = (int) Math.min(Integer.MAX_VALUE, c.budget() + 1L);

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * later.
  */
 record PackSteps(Changes c, DirectoryEntries names, long client) {
-  /** At each end of the text of a refusal. */
+  /** A long error message keeps this many characters at each end. */
   private static final int KEPT_CHARACTERS = 300;
 
   /** Commits one file, or refuses it without a change. */
@@ -76,7 +76,7 @@ record PackSteps(Changes c, DirectoryEntries names, long client) {
             c.level() < FeatureLevel.ERROR_REASONS ? new int[0] : reasons);
   }
 
-  /** Each step stores the outcomes again, and a refusal may name a very long path. */
+  /** Shortens an error, because every step stores all outcomes again and paths can be long. */
   private static ErrorReply shortened(Failure refusal) {
     String detail = refusal.detail();
     if (detail.codePointCount(0, detail.length()) > 2 * KEPT_CHARACTERS) {

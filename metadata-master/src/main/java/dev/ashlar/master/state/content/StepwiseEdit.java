@@ -232,7 +232,7 @@ public final class StepwiseEdit {
     }
   }
 
-  /** Keeps the shape that level-1 readers see of the old version. */
+  /** Runs an edit, preserving the packed flag by which level-1 readers see the old version. */
   private boolean edit(Attr file, Predicate<ExtentEditor> action) {
     ExtentEditor editor = ExtentEditor.next(c, file);
     boolean packed = map().packed();
@@ -279,7 +279,7 @@ public final class StepwiseEdit {
     return c.budget() > 0;
   }
 
-  /** The switch. A file that cannot get its name keeps the new content, but nobody can see it. */
+  /** Switches to the new version. If naming the file fails, its content stays unreachable. */
   private Message publish(InodeRow file) {
     Attr attr = ExtentEdits.nextVersion(c, file.attr(), change.size(), change.modifiedNs());
     c.putAttr(file, attr);

@@ -97,7 +97,7 @@ public final class ExtentTable {
     add(merged);
   }
 
-  /** The union is as young as its younger part; earlier versions keep the older part alone. */
+  /** The joined extent starts at the later version; earlier versions keep the older part. */
   private ExtentRow join(ExtentRow left, ExtentRow right) {
     long born = Math.max(left.born(), right.born());
     retire(left, born);

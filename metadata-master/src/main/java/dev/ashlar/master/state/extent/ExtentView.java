@@ -33,7 +33,7 @@ import java.util.TreeMap;
 public final class ExtentView {
   public static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
 
-  /** Snapshots have no totals. Holes beyond this many extents of a file count as data. */
+  /** Usage in a snapshot is computed from at most this many extents. The rest counts as data. */
   private static final int FROZEN_USAGE_EXTENTS = 256;
 
   private final Tables t;

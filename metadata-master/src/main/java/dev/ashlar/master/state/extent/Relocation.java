@@ -78,8 +78,8 @@ public final class Relocation {
   }
 
   /**
-   * Applies moves whose ranges are known to lie inside their targets; those beyond the budget
-   * later. Each extent switches by itself, which readers cannot observe.
+   * Applies moves whose ranges are known to lie inside their targets, and defers those beyond the
+   * budget. Each extent switches by itself, which readers cannot observe.
    *
    * @param targets the new chunks by slot
    * @return the total length of the extents that moved so far
@@ -168,7 +168,7 @@ public final class Relocation {
     }
   }
 
-  /** Returns false if the budget ran out. Reads in pages, because old entries have no budget. */
+  /** Returns false if the budget ran out. Reads in pages, as old log entries have no budget. */
   private boolean moveFrom(Source source, List<Move> moves) {
     c.oldRows().migrateChunk(source.group, source.chunk);
     ChunkRow row = c.chunkById(source.group, source.chunk);
@@ -233,7 +233,7 @@ public final class Relocation {
     return whole;
   }
 
-  /** Whether a snapshot or a clone may have an extent, or no present version has it. */
+  /** Whether an extent is retired, belongs to a deleted file, or may be in a snapshot or clone. */
   private boolean isShared(long inode, ExtentRow extent) {
     return !extent.isCurrent()
         || c.inode(inode) == null

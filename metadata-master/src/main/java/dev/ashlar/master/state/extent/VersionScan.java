@@ -65,7 +65,7 @@ public record VersionScan(Changes c, long inode, long version, long from, long t
     return map != null && version < map.version();
   }
 
-  /** Retired extents overlap each other, so one that ends later may still start in the range. */
+  /** Reads a page of extents. Retired ones overlap, so one that ends later may be in range. */
   private List<Found<ExtentRow>> rows(Table table, byte[] start, int limit) {
     List<Found<ExtentRow>> rows = new ArrayList<>();
     c.scan(

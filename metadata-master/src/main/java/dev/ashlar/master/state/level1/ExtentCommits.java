@@ -39,7 +39,7 @@ record ExtentCommits(Changes c, FileCommits commits) {
         Kind.SMALL_FILE);
   }
 
-  /** An empty file gets an edit too, because this command refuses it. */
+  /** Converts a small file. An empty one also gets an edit, so that it is refused as before. */
   private static File file(PosixCommand.SmallContent m, int slot) {
     return new File(
         new Leased(m.inode(), m.epoch(), ExtentCommand.LATEST, m.release()),

@@ -76,7 +76,7 @@ public final class Level1 implements OldRows {
     new Migration(c).step(rows);
   }
 
-  // What current commands need of old rows.
+  // Operations on level-1 rows that current commands need.
 
   @Override
   public int migrateRange(long inode, long from, long to, int limit) {

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * The pack is accepted or refused as a whole; then each file is created or refused atomically.
  */
 final class PackCommit {
-  /** After CONFLICT, a client writes the file by itself. */
+  /** The refusal of a file beyond the budget. On CONFLICT, a client writes the file separately. */
   private static final ErrorReply BEYOND_BUDGET =
       new ErrorReply(ErrorCode.CONFLICT, "The pack has too many files in deep directories");
 

@@ -158,7 +158,7 @@ public final class DirectoryEntries {
   }
 
   /**
-   * @param checked whether the quotas above the name have admitted the file
+   * @param checked whether the new name has passed the quota checks
    */
   private void attach(InodeRow row, Attr attr, long parent, String name, boolean checked) {
     if (row.parent() == 0) {
@@ -190,7 +190,7 @@ public final class DirectoryEntries {
   private void touch(long directory, int entries, int links) {
     InodeRow row = Inodes.existing(c, directory);
     Attr a = row.attr();
-    // A ctime from a clock that was ahead stays only on files, whose states clients order by it.
+    // Reset a directory's ctime from a clock that was ahead. Clients order a file's states by it.
     if (c.level() >= FeatureLevel.CLOCK_RECOVERY
         && a.changedNs() - c.cluster().timeNs() > Changes.MAX_SKEW_NS) {
       a = Attrs.content(a, a.size(), a.version(), a.modifiedNs(), 0);

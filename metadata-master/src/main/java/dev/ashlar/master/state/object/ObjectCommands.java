@@ -117,7 +117,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     return path;
   }
 
-  /** A journal holds synced changes that the version does not count yet. */
+  /** Checks a condition. A file with an open journal has changes beyond its version. */
   private void require(CommitFiles.Condition condition, @Nullable Attr object, String key) {
     if (object == null) {
       if (condition.expectsFile()) {
@@ -144,7 +144,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
         && !KeyPath.hasDigest(c, directory);
   }
 
-  /** An empty directory stays if an administrator has configured anything on it. */
+  /** Whether a directory is empty and has no snapshots, quota, schedule or policy. */
   private boolean isRemovable(long directory) {
     Attr attr = Inodes.directory(c, directory).attr();
     return attr.size() == 0

@@ -161,7 +161,7 @@ public final class ChangeLog {
     return changes;
   }
 
-  /** A command that prunes directories also removes the parents of its changes. */
+  /** A directory's row, or its previous row if this command has pruned the directory. */
   private static InodeRow presentOrRemoved(Changes c, long directory) {
     InodeRow row = c.inode(directory);
     return row != null

@@ -25,7 +25,7 @@ public final class ChangeReader {
   /** A row, and the position of the one after it. */
   public record Entry(ChangeLog.Row row, long next) {}
 
-  /** A position never gets another row, so nothing is ever invalidated. */
+  /** Rows in the change log are immutable, so the cache needs no invalidation. */
   private final SequencedMap<Long, Entry> cache = new LinkedHashMap<>();
 
   private long cachedBytes;

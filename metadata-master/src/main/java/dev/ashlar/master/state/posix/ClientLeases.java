@@ -51,7 +51,7 @@ public final class ClientLeases {
     ChangeLog.countReaders(c, -1);
   }
 
-  /** Holds go first, so that the client's writes are fenced before another one gets its locks. */
+  /** Drops holds before locks, so that the client is fenced before another one gets its locks. */
   public static void dropHoldsAndLocks(Changes c, long epoch) {
     if (!new Holds(c).dropAll(epoch) || !LockTable.dropAll(c, epoch)) {
       c.cleanUpLater(new Continuation.DropHoldsAndLocks(epoch));

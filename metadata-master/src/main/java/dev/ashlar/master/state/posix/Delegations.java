@@ -66,10 +66,10 @@ public final class Delegations {
           ErrorCode.RETRY,
           "A mount with --writeback has not yet committed its changes to this directory");
 
-  /** Also bounds the inodes that a client caches. */
+  /** The inode numbers in one delegation, which also bounds the inodes that a client caches. */
   private static final int RANGE = 65_536;
 
-  // Renaming a directory reads the ancestors of all delegations.
+  // Limited, because renaming a directory reads the ancestors of all delegations.
   private static final int MAX_DELEGATIONS = 1_024;
   private static final int MAX_ANCESTORS = 128;
 
@@ -206,7 +206,7 @@ public final class Delegations {
       return null;
     }
     CommandTargets targets = CommandTargets.of(c, command);
-    // The holder's cache of names is right only as long as its own operations alone change them.
+    // Even the holder's ordinary commands need a recall, or its cache of names would go stale.
     Stream<Row> byName =
         targets.directories().stream().flatMap(inode -> covering(c, inode).stream());
     Stream<Row> byInode =

@@ -40,7 +40,7 @@ public final class LeaseGrace {
   /** The state of one client lease. */
   public record Row(int graceSeconds, boolean lapsed) {}
 
-  /** Not a refusal, which would undo the revocation. */
+  /** Returned rather than thrown, because a refusal would roll back the revocation. */
   private static final ErrorReply REVOKED =
       new ErrorReply(ErrorCode.RETRY, "The file was taken from a client that does not answer");
 
@@ -107,8 +107,8 @@ public final class LeaseGrace {
   }
 
   /**
-   * Revokes what lapsed leases keep from a permitted command. Returns the reply that makes its
-   * sender repeat it, or null if nothing was in its way.
+   * Revokes the lapsed write leases and locks that block a permitted command. Returns a RETRY
+   * reply, or null if nothing was revoked.
    */
   public @Nullable ErrorReply clearWay(Footprint footprint) {
     return c.has(FeatureLevel.GRACE_PERIODS) && footprint.lapsedLeases().test(this)

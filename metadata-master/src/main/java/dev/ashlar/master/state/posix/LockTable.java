@@ -122,7 +122,7 @@ final class LockTable {
     }
   }
 
-  /** Each new lock is compared with those of all other owners. */
+  /** Limits the lock owners per file, because each new lock is compared with all of theirs. */
   private static void requireOwnerLimit(Changes c, long clientLease, LockKey key) {
     if (c.has(FeatureLevel.ENTRY_BUDGET)
         && c.bytes(rowKey(clientLease, key)) == null

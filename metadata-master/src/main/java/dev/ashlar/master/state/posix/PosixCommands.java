@@ -104,7 +104,7 @@ public final class PosixCommands {
     c.requireLevel(FeatureLevel.EXTENTS, "Sharing, locking or watching files");
   }
 
-  /** Also checks the client lease. */
+  /** Drops the given holds, after checking the client lease. */
   private void dropHolds(long client, long clientLease, long[] ids) {
     ClientLeases.require(c, clientLease, client);
     if (c.has(FeatureLevel.ENTRY_BUDGET) && ids.length > MAX_DROPPED_HOLDS) {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * The chunks that metadata backups refer to. A pinned chunk that loses its last extent stays
- * committed, and so is healed like any other. It is listed under the newest pin that needs it.
+ * committed, and so is healed like any other. It is assigned to the newest pin that needs it.
  */
 @NullMarked
 public final class BackupPins {
@@ -20,7 +20,7 @@ public final class BackupPins {
    *
    * @param id grows with each pin
    * @param nextChunk the backup refers to no chunk with this id or a higher one
-   * @param bytes the size of the chunks that are listed under this pin
+   * @param bytes the size of the chunks that are assigned to this pin
    * @param narrowChunks those among them with a narrow code, which cannot be re-encoded
    */
   public record Pin(
@@ -64,7 +64,7 @@ public final class BackupPins {
   }
 
   /**
-   * Lists a chunk under the newest pin that needs it. Returns false if there is none.
+   * Assigns a chunk to the newest pin that needs it. Returns false if there is none.
    *
    * @param before only pins with a lower id existed when the chunk lost its last extent
    */

@@ -41,7 +41,7 @@ public final class Changes extends Tables {
   /** How far a ctime from a client's clock may be ahead of the log's time. */
   public static final long MAX_CLOCK_LEAD_NS = 5_000_000_000L;
 
-  /** A leader whose clock is further behind the log's time sets that back. */
+  /** If the leader's clock is further behind the log's time than this, that time is set back. */
   public static final long MAX_SKEW_NS = 30_000_000_000L;
 
   private final WriteTxn txn;
@@ -89,7 +89,7 @@ public final class Changes extends Tables {
     return stored;
   }
 
-  /** By directory, what this command has been allowed to add under quotas so far. */
+  /** By directory, the usage that this command has reserved under quotas so far. */
   public Map<Long, Totals> reserved() {
     return reserved;
   }
@@ -99,7 +99,7 @@ public final class Changes extends Tables {
     return pendingCharges;
   }
 
-  /** At least the highest version of a file that a snapshot has; -1 if none has the file. */
+  /** An upper bound of a file's version in any snapshot; -1 if no snapshot has the file. */
   public long newestFrozenVersion(long inode) {
     InodeRow row = writer.newestFrozen(inode);
     return row == null ? -1 : row.attr().version();
@@ -109,7 +109,7 @@ public final class Changes extends Tables {
     return oldRows.apply(this);
   }
 
-  /** The command's time. It goes back only by more than {@link #MAX_SKEW_NS}. */
+  /** The command's time. It decreases only to correct a skew above {@link #MAX_SKEW_NS}. */
   public long nowNs() {
     return nowNs;
   }
@@ -124,7 +124,7 @@ public final class Changes extends Tables {
     role = itsRole;
   }
 
-  /** Whether a guard of level 5 that only this role passes applies to the sender. */
+  /** Whether the sender is a client without this role. Always false below feature level 5. */
   public boolean lacksRole(IdentityRole needed) {
     return level >= FeatureLevel.GUARDS && caller != null && role != needed;
   }
@@ -158,7 +158,7 @@ public final class Changes extends Tables {
     }
   }
 
-  /** The command that this entry works for. */
+  /** The command that this log entry belongs to. */
   public Continuation.Owner owner() {
     return owner;
   }
@@ -167,13 +167,13 @@ public final class Changes extends Tables {
     owner = command;
   }
 
-  /** Leaves work to later entries. The command's reply waits for it. */
+  /** Defers work to later log entries. The command's reply waits for it. */
   public void continueLater(Continuation continuation) {
     store(owner, continuation);
     unfinished = true;
   }
 
-  /** Leaves work to later entries. No reply waits for it. */
+  /** Defers work to later log entries. No reply waits for it. */
   public void cleanUpLater(Continuation continuation) {
     store(Continuation.Owner.NONE, continuation);
   }
@@ -190,7 +190,7 @@ public final class Changes extends Tables {
     return unfinished;
   }
 
-  /** Deletes all rows with a prefix that is never used again; those beyond the budget later. */
+  /** Deletes all rows with a prefix that is never reused, deferring those beyond the budget. */
   public void deleteAll(byte[] prefix) {
     if (!forEachKey(prefix, this::delete)) {
       cleanUpLater(new Continuation.DeleteRows(prefix));
@@ -249,7 +249,7 @@ public final class Changes extends Tables {
     UsageUpdate.apply(this, changed, before.row().nextInode());
   }
 
-  /** Adds a key to an index or removes it, without the undo log: only for flushing. */
+  /** Adds a key to an index or removes it. Bypasses the undo log, so use it only in a flush. */
   void setMember(byte[] key, boolean member) {
     if (member) {
       txn.put(key, new byte[0]);
@@ -334,7 +334,7 @@ public final class Changes extends Tables {
   }
 
   /**
-   * Runs an operation with the time and the inode number that its client has shown for it.
+   * Runs a delegated operation with the time and inode number that its client assigned to it.
    *
    * @param inode 0 if it creates none
    */

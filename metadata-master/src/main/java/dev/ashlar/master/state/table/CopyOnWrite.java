@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 final class CopyOnWrite {
-  /** Bounds the work. Deeper inodes are saved without a reason. */
+  /** The most ancestors examined. Deeper inodes are assumed to be in a snapshot. */
   private static final int MAX_LEVELS = 64;
 
   private final WriteTxn txn;
@@ -31,7 +31,7 @@ final class CopyOnWrite {
   private boolean loaded;
   private @Nullable SnapshotRow newest;
 
-  /** Whether values may still be saved under a higher id than that of {@link #newest}. */
+  /** Whether a snapshot newer than {@link #newest} was deleted, and may have left saved values. */
   private boolean newerDeleted;
 
   CopyOnWrite(WriteTxn txn, Tables stored) {

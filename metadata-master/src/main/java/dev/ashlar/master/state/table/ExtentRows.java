@@ -73,7 +73,7 @@ public final class ExtentRows {
       return smallPack || 4 * liveBytes < 3 * storedBytes();
     }
 
-    /** The same from the counters alone, which cannot tell how much cloned extents overlap. */
+    /** Like {@link #isCandidate}, from the counters alone, which ignore overlaps of clones. */
     boolean mayBeCandidate(Policy policy) {
       return isCandidate(referencedBytes, policy)
           || cloned && referencedBytes != references * storedBytes();

@@ -45,7 +45,7 @@ public final class FileMapChanges {
     maps.put(inode, Optional.empty());
   }
 
-  /** Stores the held maps of existing files, for an accepted command that changes no inode. */
+  /** Stores the buffered maps of existing files, for an accepted command that changes no inode. */
   public void flushExisting() {
     maps.entrySet()
         .removeIf(held -> {

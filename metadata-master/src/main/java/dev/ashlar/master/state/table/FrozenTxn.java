@@ -73,10 +73,7 @@ final class FrozenTxn implements ReadTxn {
     }
   }
 
-  /**
-   * Above the saved values of a key, which continue it with a zero byte, and not above any other
-   * key.
-   */
+  /** The scan position between a key's saved values (the key and a zero byte) and the next key. */
   private static byte[] after(byte[] key) {
     return Keys.after(Keys.next(key));
   }

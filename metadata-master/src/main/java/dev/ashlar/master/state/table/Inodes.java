@@ -29,10 +29,7 @@ public final class Inodes {
 
   private Inodes() {}
 
-  /**
-   * Ends a walk towards the root that has passed {@code levels} directories, if that is too many.
-   * Counts the step.
-   */
+  /** Counts one step of a walk towards the root, and refuses one that is too deep. */
   public static void requireDepth(Tables t, int levels) {
     t.reads().count(1);
     if (levels > MAX_DEPTH && t.level() >= FeatureLevel.ENTRY_BUDGET) {
@@ -108,7 +105,7 @@ public final class Inodes {
     }
   }
 
-  /** Whether the text has no NUL, except for the escapes that the feature level allows. */
+  /** Whether the text has no NUL, and this feature level can store its non-UTF-8 bytes. */
   public static boolean isStorable(Tables t, String text) {
     return !FileNames.hasEscapes(text)
         || (t.level() >= FeatureLevel.BYTE_NAMES && FileNames.isByteString(text));

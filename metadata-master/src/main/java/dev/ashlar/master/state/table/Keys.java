@@ -62,7 +62,7 @@ public final class Keys {
     SLICES(22),
     /** (inode of the pack). */
     PACKS(23),
-    /** (inode of the pack, inode) of the same files. */
+    /** (inode of the pack, inode): the index of SLICES by pack. */
     PACK_FILES(24),
     /** (inode, end offset) of current extents; a forward seek finds the one holding an offset. */
     EXTENTS(40),
@@ -97,13 +97,13 @@ public final class Keys {
     ORPHAN_JOURNALS(108),
     /** (inode, client lease, hold) of files that stay when they are unlinked. */
     HOLDS(90),
-    /** (client lease, hold) of the same, to the inode. */
+    /** (client lease, hold), to the inode: the index of HOLDS by client. */
     CLIENT_HOLDS(91),
     /** (client lease, hold) of write leases that another hold waits for. */
     RECALLS(92),
     /** (inode, 1 for flock or else 0, client lease, owner), to the locked ranges. */
     LOCKS(93),
-    /** (client lease, inode, 1 or 0, owner) of the same. */
+    /** (client lease, inode, 1 or 0, owner): the index of LOCKS by client. */
     CLIENT_LOCKS(94),
     /** The bounds of the change log, and the number of client leases. */
     CHANGE_LOG_HEAD(95),
@@ -124,7 +124,7 @@ public final class Keys {
     DELETED_ATTRS(116),
     /** (client lease) of client leases with a grace period. */
     GRACES(117),
-    /** (client lease, inode) of what was revoked from a lapsed client lease. */
+    /** (client lease, inode) of files whose locks were revoked from a lapsed client lease. */
     REVOKED(118),
     /** (end of the range) of the ranges of inode numbers that belong to a client. */
     DELEGATIONS(119),
@@ -138,7 +138,7 @@ public final class Keys {
     SNAPSHOT_HEAD(123),
     /** (key of a row, 0, snapshot id), to its earlier value; see {@link RowHistory}. */
     HISTORY(124),
-    /** (snapshot id, key of a row) of the same. */
+    /** (snapshot id, key of a row): the index of HISTORY by snapshot. */
     HISTORY_INDEX(125),
     /**
      * (snapshot id, inode, 1 if deleted or else 0) of files whose data a snapshot keeps, to its
@@ -245,7 +245,7 @@ public final class Keys {
     return ByteBuffer.wrap(key).getLong(FIELDS + 8 * n);
   }
 
-  /** A copy of a key with another first field. */
+  /** A copy of a key with its first field replaced. */
   static byte[] withFirst(byte[] key, long field) {
     return ByteBuffer.wrap(key.clone()).putLong(FIELDS, field).array();
   }

@@ -7,11 +7,11 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * The replicated clock that ends {@linkplain LockTerm locks}. Its running time adds up the
- * intervals between two readings of one leader's monotonic clock. It therefore loses outages and
- * failovers, but never gains, whatever the wall clocks say. Fields may only be appended.
+ * intervals between two readings of one leader's monotonic clock. It therefore stops during outages
+ * and failovers, but never runs fast, even if wall clocks are wrong. Fields may only be appended.
  *
- * @param reading the last one
- * @param logTimeMs the time of the entry that brought it, which only serves to show dates
+ * @param reading the latest reading
+ * @param logTimeMs the time of that reading's log entry, used only to display dates
  */
 @NullMarked
 public record LockClock(ClockReading reading, long runningMs, long logTimeMs) {
@@ -27,7 +27,7 @@ public record LockClock(ClockReading reading, long runningMs, long logTimeMs) {
     return clock;
   }
 
-  /** The clock after a further reading. One that a later reading has overtaken is ignored. */
+  /** The clock after a new reading. A reading older than the stored one is ignored. */
   public LockClock at(ClockReading now, long timeMs) {
     long elapsedMs =
         now.leader() == reading.leader() ? now.monotonicMs() - reading.monotonicMs() : 0;

@@ -23,7 +23,7 @@ public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
         || (now.runningMs() >= minRunningMs && now.reading().earliestMs() >= dateMs);
   }
 
-  /** A term that ends no earlier than either. */
+  /** The later of the two terms. */
   public LockTerm extendedTo(LockTerm other) {
     return new LockTerm(
         Math.max(dateMs, other.dateMs),
@@ -31,7 +31,7 @@ public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
         Math.max(maxRunningMs, other.maxRunningMs));
   }
 
-  /** The date, unless an outage or a wrong clock has put it outside the bounds. */
+  /** The expected end of the lock: its date, clamped to the bounds on the running time. */
   public long expectedEndMs(LockClock now) {
     long originMs = now.logTimeMs() - now.runningMs();
     return Math.max(originMs + minRunningMs, Math.min(dateMs, originMs + maxRunningMs));

@@ -8,12 +8,12 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a file counts against quotas beyond the data that it has under a name: all its data while it
- * has no name, and the bytes that its writer has not committed. A removed directory keeps such a
- * row, which leads to its former parent, while files count under it. Fields may only be appended.
+ * A file's quota charge beyond its named, committed data: all its data while it is unnamed, and the
+ * bytes that its writer has not committed. A removed directory keeps such a row, pointing to its
+ * former parent, while files are charged to it. Fields may only be appended.
  *
- * @param directory where it counts while it has no name
- * @param replacedBytes the existing data that it will overwrite or replace, and that counts already
+ * @param directory the directory that is charged while the file is unnamed
+ * @param replacedBytes the existing, already charged data that it will overwrite or replace
  * @param uploads if it is assembled from the parts of an S3 upload, the directory of all uploads
  */
 @NullMarked
@@ -35,14 +35,14 @@ public record PendingCharge(long directory, long reservedBytes, long replacedByt
         : t.get(PendingCharge.class, Table.PENDING_CHARGES.key(inode));
   }
 
-  /** The directory under which the file counts. */
+  /** The directory that the file is charged to. */
   public long home(InodeRow file) {
     return file.parent() == 0 ? directory : file.parent();
   }
 
   /**
-   * Its share of PENDING_USAGE. The {@code bytes} are all that is pending, and the {@code
-   * allocatedBytes} those that replace nothing, which count against the quotas.
+   * The file's share of PENDING_USAGE. There, {@code bytes} is all pending data, and {@code
+   * allocatedBytes} is the part that replaces nothing and so counts against the quotas.
    */
   public Totals totals(InodeRow file, @Nullable FileMap map) {
     long bytes = reservedBytes + (file.parent() == 0 && map != null ? map.totals().bytes() : 0);

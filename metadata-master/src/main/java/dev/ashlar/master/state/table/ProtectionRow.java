@@ -36,7 +36,7 @@ public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
       return name.contains("@");
     }
 
-    /** How the commands name the snapshot. */
+    /** The snapshot as it is written on the command line: PATH@NAME or VOLUME@NAME. */
     public String operand(Tables t) {
       return isOfVolume() ? name : Inodes.path(t, directory) + "@" + name;
     }

@@ -9,10 +9,10 @@ import dev.ashlar.protocol.FeatureLevel;
  * the same item.
  */
 public final class ReadMeter {
-  /** As much work as one unit of {@link Changes#budget}. */
+  /** The number of rows that cost one unit of {@link Changes#budget}. */
   static final int ROWS_PER_UNIT = 32;
 
-  /** Bounds a single item, which later entries cannot continue. */
+  /** The hard limit, which bounds a single item that cannot be split over log entries. */
   public static final int MAX_ROWS_PER_UNIT = 8 * ROWS_PER_UNIT;
 
   private long limit = Long.MAX_VALUE;
@@ -36,7 +36,7 @@ public final class ReadMeter {
     return rows > limit;
   }
 
-  /** For checks that walk upwards from each name of a file. */
+  /** Refuses the command once the limit is reached while checking a file's hard links. */
   public void requireWithinLimit() {
     if (isExhausted()) {
       throw new Refusal(

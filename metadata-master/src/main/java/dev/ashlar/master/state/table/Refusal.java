@@ -46,7 +46,7 @@ public final class Refusal extends RuntimeException {
     return new TypedError(code, String.valueOf(getMessage()), reason, argument);
   }
 
-  /** The reply to a command, as every master of the cluster's feature level stores it. */
+  /** The reply to store for a command, in the format of the cluster's feature level. */
   public Failure reply(Tables t) {
     return t.level() < FeatureLevel.ERROR_REASONS ? reply().withoutReason() : reply();
   }

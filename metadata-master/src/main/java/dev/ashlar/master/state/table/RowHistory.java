@@ -58,7 +58,7 @@ public final class RowHistory {
     return ByteBuffer.allocate(prefix.length + key.length + more).put(prefix).put(key);
   }
 
-  /** The position in HISTORY below all values of this key and of greater ones. */
+  /** The HISTORY key at which the saved values of this row and of later rows begin. */
   private static byte[] bound(byte[] key) {
     return concat(Table.HISTORY.key(), key, 0).array();
   }
@@ -190,7 +190,7 @@ public final class RowHistory {
         });
   }
 
-  /** Whether an older snapshot may have a directory. Its names are what keeps growing. */
+  /** Whether one of these older snapshots may contain a directory; true if too costly to tell. */
   private static boolean mayContain(Tables t, List<Subtree> older, long directory) {
     return older.size() > EXAMINED_SNAPSHOTS
         || older.stream()

@@ -67,12 +67,12 @@ public class Tables {
     return view.subtree(snapshot, top, reads);
   }
 
-  /** The live tree below a directory, whose walks count on another meter. */
+  /** The live tree below a directory, with its reads charged to the given meter. */
   public final Subtree subtree(long top, ReadMeter meter) {
     return view.subtree(null, top, meter);
   }
 
-  /** Up to {@code limit} inodes with rows in the {@link RowHistory}, from one on. */
+  /** Up to {@code limit} inodes with rows in the {@link RowHistory}, starting at {@code from}. */
   public final List<Long> changedInodes(long from, int limit) {
     return view.saved(Table.INODES.key(from), Keys.after(Table.INODES.key()), limit).stream()
         .map(saved -> Keys.number(saved.key(), 0))

@@ -31,9 +31,9 @@ public final class UsageLedger {
   private static final Totals ONE_INODE = new Totals(0, 0, 0, 1);
 
   /**
-   * The value of USAGE and of PENDING_USAGE. An empty directory has none.
+   * The totals of a tree, stored in USAGE or PENDING_USAGE. Empty directories have no row.
    *
-   * @param height at least the levels of directories below this one
+   * @param height an upper bound of the tree's depth
    */
   public record Row(Totals totals, int height) {
     private static final Row EMPTY = new Row(Totals.NONE, 0);
@@ -41,10 +41,10 @@ public final class UsageLedger {
 
   private record Cursor(long inode) {}
 
-  /** What an inode itself adds to a directory, which is 0 for none. */
+  /** An inode's own usage, and the directory that it is charged to (0 if it has none). */
   record Share(long directory, Totals totals) {}
 
-  /** The change of one inode. */
+  /** The usage of one inode before and after the command. */
   record Change(long inode, boolean isDirectory, Share before, Share after) {}
 
   private final Tables stored;
@@ -80,7 +80,7 @@ public final class UsageLedger {
     return Objects.requireNonNullElse(t.get(Row.class, table.key(directory)), Row.EMPTY);
   }
 
-  /** What one inode adds to the totals of its ancestors. */
+  /** The usage that one inode adds to the totals of its ancestors. */
   public static Totals charge(Attr attr, @Nullable FileMap map) {
     return attr.type() == FileType.FILE
         ? new Totals(attr.size(), map == null ? 0 : map.totals().bytes(), 1, 1)
@@ -132,7 +132,7 @@ public final class UsageLedger {
         byParent.merge(file.after.directory, file.after.totals, Totals::plus);
       }
     }
-    // A pending file counts as a level, so that the height includes removed directories.
+    // Files with a pending charge count as a level, so that the height covers removed directories.
     byParent.forEach((parent, totals) -> add(parent, totals, table == Table.USAGE ? 0 : 1));
     for (Change directory : moved.reversed()) {
       parents.put(directory.inode, directory.after.directory);
@@ -169,7 +169,7 @@ public final class UsageLedger {
     }
   }
 
-  /** The parent of a directory, or the former one if files still count under it; else 0. */
+  /** A directory's parent; for a removed one with pending usage, its last parent; else 0. */
   public static long parent(Tables t, long directory) {
     InodeRow row = t.inode(directory);
     if (row != null) {
@@ -179,7 +179,7 @@ public final class UsageLedger {
     return removed == null ? 0 : removed.directory();
   }
 
-  /** The directories that this ledger has seen, and below which nothing counts. */
+  /** The directories that this ledger has visited and whose usage is now zero. */
   Stream<Long> emptied() {
     return rows.keySet().stream().filter(directory -> row(directory).totals.equals(Totals.NONE));
   }

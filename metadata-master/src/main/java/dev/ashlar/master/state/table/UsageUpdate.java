@@ -16,7 +16,7 @@ import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Enters the changed inodes of one command into USAGE and PENDING_USAGE. */
+/** Applies the inode changes of one command to the tables USAGE and PENDING_USAGE. */
 @NullMarked
 final class UsageUpdate {
   private final Changes c;
@@ -33,7 +33,7 @@ final class UsageUpdate {
   }
 
   /**
-   * @param firstNew nothing is stored for this inode and higher ones
+   * @param firstNew the first inode number that the command has allocated
    */
   static void apply(Changes c, Set<Long> changed, long firstNew) {
     if (changed.isEmpty()) {
@@ -119,7 +119,7 @@ final class UsageUpdate {
         : new Share(charge.home(file), charge.totals(file, map));
   }
 
-  /** A removed directory stays in its place for as long as files count under it. */
+  /** Stores pending usage. A removed directory keeps a link to its parent while it has any. */
   private void storePending() {
     UsageLedger ledger = new UsageLedger(c.stored(), Table.PENDING_USAGE).record(pending);
     ledger.store(c);

@@ -6,7 +6,7 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.Set;
 
-/** The items that one log entry may still process. Rows that walks read count as items too. */
+/** The number of items that one log entry may still process. Tree walks use it up too. */
 final class WorkBudget {
   private final Set<Long> changedDirectories = new HashSet<>();
   private final Deque<Long> unchargedDirectories = new ArrayDeque<>();
@@ -25,7 +25,7 @@ final class WorkBudget {
     left -= units;
   }
 
-  /** Notes a directory whose totals the {@link UsageLedger} will update, with those above it. */
+  /** Records a directory whose totals and ancestors the {@link UsageLedger} will update. */
   void changedIn(long directory) {
     if (directory != 0 && changedDirectories.add(directory)) {
       unchargedDirectories.push(directory);

@@ -25,7 +25,7 @@ public record DirectorySettings(Attr directory, boolean quota, boolean schedule,
     return quota || schedule || policy;
   }
 
-  /** Refuses unless the sender could have set them all. */
+  /** Refuses the removal unless the sender has the right to change each of these settings. */
   public void requireRemovable(Changes c) {
     Caller caller = c.caller();
     if (caller == null || c.level() < FeatureLevel.GUARDS) {

@@ -70,7 +70,7 @@ public final class FrozenSettings {
         found, directories.size() < PAGE ? 0 : directories.getLast());
   }
 
-  /** Copies the row as a whole, and never replaces one, so that no retention is lowered. */
+  /** Restores a schedule with all its settings. Never replaces one, which could lower retention. */
   static MasterReply restoreSchedule(Changes c, TreeCommand.RestoreSchedule m) {
     c.requireLevel(FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
     Inodes.directory(c, m.directory());

@@ -20,7 +20,7 @@ import org.jspecify.annotations.NullMarked;
 /**
  * One quota, as it applies to one change.
  *
- * @param spareBytes by how much this change may exceed it; negative if more counts than its usage
+ * @param spareBytes by how much this change may exceed it; negative to count extra bytes
  */
 @NullMarked
 record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles) {
@@ -29,7 +29,7 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
 
   private static final String DELETE_FILES = "Delete files";
 
-  /** The limits on what the command's sender adds to a directory, nearest first. */
+  /** The quotas that apply when the command's sender adds to a directory, nearest first. */
   static List<Limit> on(Changes c, long directory) {
     if (directory == 0 || !Quotas.any(c)) {
       return List.of();
@@ -47,8 +47,8 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
   }
 
   /**
-   * A part is limited like its object, and may use the room of the object that it will replace. A
-   * quota within the bucket counts only the parts of this upload.
+   * The quotas for a part of an S3 upload, which are those of its future object. The part may use
+   * the space of the object being replaced. A quota inside the bucket counts only this upload.
    */
   private static List<Limit> onPart(Changes c, Upload upload) {
     Map<Long, Quotas.Row> containing = Quotas.above(c, upload.directory());
@@ -80,7 +80,7 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
                 : MAX_AMOUNT)); // a transfer needs a directory
   }
 
-  /** Whether this many more bytes would exceed it. */
+  /** Whether this many more bytes would exceed the quota. */
   boolean isReachedBy(Changes c, long bytes) {
     QuotaUse use = QuotaUse.of(c, directory);
     return exceeds(use.total().allocatedBytes() + use.replacingBytes(), bytes, quota.maxBytes());
@@ -119,7 +119,7 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
     }
   }
 
-  /** The masters cannot tell what pending data will replace, but it cannot be more than all. */
+  /** Caps pending overwrites at the tree's size or quota, since their claims cannot be verified. */
   void requireReplacing(Changes c, long added) {
     QuotaUse use = QuotaUse.of(c, directory);
     long replaceable = Math.max(quota.maxBytes(), use.total().allocatedBytes());
@@ -151,7 +151,7 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
         + " more. ";
   }
 
-  /** Says what holds the used bytes, and what would free them. */
+  /** Breaks the used bytes down by kind for an error message, with advice on freeing them. */
   private static String holders(long used, long unnamed, long uploads) {
     if (unnamed == 0 && uploads == 0) {
       return DELETE_FILES;

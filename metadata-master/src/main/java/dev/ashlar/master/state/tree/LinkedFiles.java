@@ -16,12 +16,12 @@ import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Decides under which of its names a file counts. That is the first name, the one in its inode row.
- * A name that has all its quotas and more takes its place, so the file counts once in each of them.
+ * Decides which hard link of a file is charged for it: the first name, stored in the inode row. A
+ * name under a strict superset of its quotas becomes the first, so each quota counts the file once.
  */
 @NullMarked
 public record LinkedFiles(Changes c) {
-  /** Bounds the search for the next first name. */
+  /** The most hard links examined when choosing a new first name. */
   private static final int EXAMINED_NAMES = 64;
 
   boolean apply() {
@@ -32,17 +32,17 @@ public record LinkedFiles(Changes c) {
     return Quotas.above(c, directory).keySet();
   }
 
-  /** Whether a directory has all the quotas of another one. */
+  /** Whether every quota that applies to {@code other} also applies to {@code directory}. */
   public boolean hasQuotasOf(long directory, long other) {
     return !apply() || quotas(directory).containsAll(quotas(other));
   }
 
-  /** Whether a name in a directory should replace a first name that is in another. */
+  /** Whether a new link in {@code directory} takes over the charge from one in {@code first}. */
   public boolean takesCharge(long directory, long first) {
     return !hasQuotasOf(first, directory) && hasQuotasOf(directory, first);
   }
 
-  /** The key in LINKS of the further name with the most quotas. The file must have one. */
+  /** The LINKS key of the hard link that is under the most quotas. The file must have one. */
   public byte[] successor(long inode) {
     List<byte[]> names = c.keys(Table.LINKS.key(inode), apply() ? EXAMINED_NAMES : 1);
     if (names.isEmpty()) {
@@ -60,7 +60,7 @@ public record LinkedFiles(Changes c) {
     return best;
   }
 
-  /** Checks a further name of a file. */
+  /** Checks a new hard link of a file against the quotas. */
   void requireLink(InodeRow file, long directory) {
     if (hasQuotasOf(file.parent(), directory)) {
       return;
@@ -81,8 +81,8 @@ public record LinkedFiles(Changes c) {
   }
 
   /**
-   * Checks the removal of a name, by which the file may come to count under another. That one has
-   * further quotas only if they were set later, or if it was moved there.
+   * Checks the quotas before an unlink that moves the file's charge to another hard link. That link
+   * is under additional quotas only if they were set later, or if it was moved there.
    */
   public void requireUnlink(long parent, String name) {
     EntryRow entry = apply() ? Inodes.entryIfValid(c, parent, name) : null;

@@ -21,16 +21,16 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public record PendingCharges(Changes c) {
-  /** A writer keeps so many staged chunks empty. */
+  /** The number of staged chunks that a writer keeps empty as spares. */
   private static final int SPARE_CHUNKS = 4;
 
-  /** A quota is near if fewer allocations of the requested size would fill it. */
+  /** A quota is nearly reached if this many allocations of the requested size would exceed it. */
   private static final int NEAR_REQUESTS = 64;
 
   /** A low estimate for a chunk of a writer that does not stream. */
   private static final long BUFFERED_CHUNK_BYTES = 1 << 20;
 
-  /** Lets a file without a name count under a directory, or nowhere for 0. */
+  /** Charges an unnamed file to a directory, or to none for 0. */
   public void chargeTo(long directory, long inode) {
     if (directory != 0 && c.level() >= FeatureLevel.PENDING_USAGE) {
       PendingCharge old = of(inode);
@@ -49,9 +49,7 @@ public record PendingCharges(Changes c) {
     }
   }
 
-  /**
-   * Notes a clone into a staged file. Returns whether its source is a part, which counts already.
-   */
+  /** Records a clone into a staged file. Returns whether it copies an already charged S3 part. */
   public boolean assemble(InodeRow file, long source) {
     long inode = file.attr().inode();
     InodeRow part = isStaged(file) ? c.inode(source) : null;
@@ -104,8 +102,8 @@ public record PendingCharges(Changes c) {
   }
 
   /**
-   * For writers before 0.5.0. One that streams a new file fills each chunk before it asks for the
-   * next. The others may send less in each.
+   * Estimates the reservation of a client before 0.5.0, which sends none. A client that streams a
+   * new file fills each chunk before it asks for the next; others may write less to each.
    */
   private Reservation estimate(InodeRow file, PendingCharge old, int chunks, long chunkBytes) {
     long each =

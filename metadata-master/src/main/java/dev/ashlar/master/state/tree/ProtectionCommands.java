@@ -33,12 +33,12 @@ public record ProtectionCommands(Changes c) {
   private static final int MAX_SEND_HOLDS = 64;
   private static final int MAX_NOTE_BYTES = 512;
 
-  /** Locks leave room for the snapshots and holds that a restore or a replication needs. */
+  /** The limit on locks, which leaves snapshots and holds free for restores and replication. */
   private static final int MAX_LOCKED = SnapshotCommands.MAX_PER_DIRECTORY - 16;
 
   private static final int MAX_LOCKED_IN_ALL = SnapshotCommands.MAX_SNAPSHOTS - 1_024;
 
-  /** No name of a holder can contain the last character. */
+  /** The prefix of the holds of running sends. Users cannot put '#' in a holder's name. */
   private static final String SEND_HOLDER = "send#";
 
   void lock(Target target, long termMs, ClockReading now) {
@@ -64,7 +64,7 @@ public record ProtectionCommands(Changes c) {
     new ProtectionRow(old == null ? term : old.extendedTo(term), row.holds()).store(c, target);
   }
 
-  /** A writer or a second name would get around the lock. */
+  /** Refuses a volume snapshot with a writer or a hard link, which could bypass the lock. */
   private void requireIdle(Target target) {
     long inode = Inodes.entry(c, target.directory(), target.name()).inode();
     if (c.lease(inode) != null
@@ -149,7 +149,7 @@ public record ProtectionCommands(Changes c) {
     return kept.size() < row.holds().size();
   }
 
-  /** The row of a snapshot that exists, and for which there is room. */
+  /** Returns a snapshot's row, after checking that it exists and may be locked or held. */
   private ProtectionRow protectable(Target target) {
     requireSnapshot(target);
     if (target.name().substring(target.name().indexOf('@') + 1).equals(ReceiveMarker.NAME)) {
@@ -160,7 +160,7 @@ public record ProtectionCommands(Changes c) {
     }
     ProtectionRow row = ProtectionRow.of(c, target);
     if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
-      // Volumes can have any number of snapshots, so these get the limits of directories.
+      // Volume snapshots are unlimited, so protected ones get the limits of directories.
       Caller caller = c.caller();
       requireRoom(siblings(target), SnapshotCommands.MAX_PER_DIRECTORY, "This volume has ");
       requireRoom(
@@ -173,7 +173,7 @@ public record ProtectionCommands(Changes c) {
     return row;
   }
 
-  /** The prefix of the rows of the same directory or volume. */
+  /** The key prefix of all protected snapshots of the same directory or volume. */
   private static byte[] siblings(Target target) {
     return new Target(
             target.directory(), target.name().substring(0, target.name().indexOf('@') + 1))

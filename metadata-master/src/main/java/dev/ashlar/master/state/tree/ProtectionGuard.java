@@ -27,7 +27,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Refuses what the locks and holds of snapshots forbid, whoever sends the command. */
+/** Enforces the locks and holds of snapshots against every command, including an admin's. */
 @NullMarked
 public final class ProtectionGuard {
   private static final int PAGE = 64;
@@ -160,8 +160,8 @@ public final class ProtectionGuard {
   }
 
   /**
-   * Refuses to rename what protected snapshots are found by: the directory of the volumes, and a
-   * volume, whose snapshots would stay behind.
+   * Refuses to rename a volume with protected snapshots, or the directory of the volumes. Such
+   * snapshots are found by name, and would be left behind.
    */
   public static void requireMovable(Tables t, long parent, String name, EntryRow entry) {
     requireChangeable(t, parent, name);

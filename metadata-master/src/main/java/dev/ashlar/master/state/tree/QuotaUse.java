@@ -8,9 +8,9 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * What counts against the quota of a directory.
+ * The usage that counts against the quota of a directory.
  *
- * @param replacingBytes pending bytes that do not count, because the data that they replace does
+ * @param replacingBytes pending bytes that overwrite existing data, and so are not charged
  */
 @NullMarked
 public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) {

@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 public final class Quotas {
   /**
-   * The extents that are read to learn how much an edit overwrites. It is taken to overwrite the
-   * rest.
+   * The most extents read to learn how much an edit overwrites. The rest of its range is assumed to
+   * be allocated.
    */
   private static final int EXTENTS_PER_EDIT = 16;
 
@@ -89,7 +89,7 @@ public final class Quotas {
         && VolumeFiles.DIRECTORY.equals("/" + row.name());
   }
 
-  /** The quotas that limit what is in a directory, by their directories and nearest first. */
+  /** The quotas that apply to the contents of a directory, by directory and nearest first. */
   public static SequencedMap<Long, Row> above(Tables t, long directory) {
     SequencedMap<Long, Row> quotas = new LinkedHashMap<>();
     if (directory != 0 && any(t) && !isVolumeDirectory(t, directory)) {
@@ -108,7 +108,7 @@ public final class Quotas {
     return new Totals(0, bytes, 0, inodes);
   }
 
-  /** Checks a new directory entry. A name that is taken is left to the command. */
+  /** Checks a new directory entry. The command itself rejects a taken name. */
   public void requireEntry(long parent, String name, Totals added) {
     List<Limit> limits = Limit.on(c, parent);
     if (!limits.isEmpty() && Inodes.entryIfValid(c, parent, name) == null) {
@@ -116,28 +116,28 @@ public final class Quotas {
     }
   }
 
-  /** Checks a rename against the quotas that it enters. */
+  /** Checks a rename against the quotas that apply only at its destination. */
   void requireMove(long parent, long newParent, long moved, @Nullable EntryRow replaced) {
     List<Limit> limits = Limit.on(c, newParent);
     if (!limits.isEmpty()) {
       Set<Long> left = above(c, parent).keySet();
       Totals added = totals(moved);
-      requireInstead(
+      requireReplace(
           limits.stream().filter(limit -> !left.contains(limit.directory())).toList(),
           _ -> added,
           replaced);
     }
   }
 
-  /** What an inode counts, with everything below it. */
+  /** The usage of an inode, including everything below it. */
   private Totals totals(long inode) {
     return UsageLedger.charge(Inodes.existing(c, inode).attr(), c.fileMap(inode))
         .plus(UsageLedger.of(c, inode).totals())
         .plus(amount(UsageLedger.pending(c, inode).totals().allocatedBytes(), 0));
   }
 
-  /** A replaced file that stays open goes on counting, so it makes room only within the limit. */
-  private void requireInstead(
+  /** Checks an entry that may replace another. A replaced file that is open stays charged. */
+  private void requireReplace(
       List<Limit> limits, Function<Limit, Totals> added, @Nullable EntryRow replaced) {
     Attr old = replaced == null ? null : Inodes.existing(c, replaced.inode()).attr();
     if (old == null || (!old.isDirectory() && old.links() > 1)) {
@@ -177,7 +177,7 @@ public final class Quotas {
     PendingCharge charge = file == null ? PendingCharge.in(0) : pending.of(file.attr().inode());
     long counted = file == null ? 0 : pending.totals(charge, file).allocatedBytes();
     List<Long> counting = Limit.on(c, charge.directory()).stream().map(Limit::directory).toList();
-    requireInstead(
+    requireReplace(
         limits.stream().map(limit -> limit.sparing(partBytes(limit.directory(), charge))).toList(),
         limit ->
             amount(
@@ -185,7 +185,7 @@ public final class Quotas {
         replaced);
   }
 
-  /** An object is not limited by the parts of uploads, which are deleted once it has its name. */
+  /** The bytes of uploaded parts to exempt when assembling an object, as they are deleted next. */
   private long partBytes(long quota, PendingCharge object) {
     if (object.uploads() == 0) {
       return 0;
@@ -209,7 +209,7 @@ public final class Quotas {
     }
   }
 
-  /** A journal is granted only while all that it can take fits. */
+  /** Refuses a journal unless the quotas have space for the largest one. */
   void requireJournal(InodeRow file) {
     Limit.require(c, limitsOn(file), _ -> amount(JournalFormat.MAX_BYTES, 0));
   }

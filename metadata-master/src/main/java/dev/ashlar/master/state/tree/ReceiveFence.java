@@ -20,15 +20,15 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps snapshots from freezing a directory while a transfer into it is unfinished, because the
- * source never had that state. The transfer's marker snapshot raises the fence.
+ * Prevents snapshots of a directory during an unfinished receive, because the source never had that
+ * state. The fence is active while the receive's marker snapshot exists.
  */
 @NullMarked
 final class ReceiveFence {
-  /** Such snapshots keep what a restore or a transfer is about to replace. */
+  /** Safety snapshots, taken before a restore or a receive, are exempt from the fence. */
   private static final String SAFETY_PREFIX = "before-";
 
-  /** A schedule also protects the other directories below it, so copies cannot stop it for long. */
+  /** The longest that a receive may delay a scheduled snapshot, which covers other data too. */
   private static final Duration MAX_DELAY = Duration.ofHours(1);
 
   private static final int MAX_EXAMINED = 1_024;
@@ -47,7 +47,7 @@ final class ReceiveFence {
     }
   }
 
-  /** Refuses a snapshot that would have a part of a transfer. */
+  /** Refuses a snapshot that would capture an unfinished receive. */
   static void check(Changes c, TreeCommand.CreateSnapshot m, @Nullable SnapshotRow replaced) {
     if (c.level() < FeatureLevel.RECEIVE_FENCE
         || m.name().startsWith(SAFETY_PREFIX)
@@ -68,7 +68,7 @@ final class ReceiveFence {
     }
   }
 
-  /** Delays a scheduled snapshot. Like the delay itself, the search for such a copy is limited. */
+  /** Delays a scheduled snapshot while a receive runs below it. Delay and search are bounded. */
   private static void awaitCopyBelow(Changes c, long directory) {
     ReadMeter meter = new ReadMeter().limitTo(Changes.ENTRY_BUDGET, c.level());
     Subtree tree = c.subtree(directory, meter);

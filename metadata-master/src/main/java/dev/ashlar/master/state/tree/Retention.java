@@ -55,7 +55,7 @@ public final class Retention {
     return snapshots;
   }
 
-  /** The holders of a file, newest first. Snapshots that see its present row are left out. */
+  /** The snapshots that keep saved versions of a file, newest first. */
   public List<Holder> holders(long inode) {
     SequencedMap<Long, Holder> byVersion = new LinkedHashMap<>();
     long previous = 0;
@@ -79,14 +79,14 @@ public final class Retention {
     return List.copyOf(byVersion.values());
   }
 
-  /** The newest of a file's holders that has an extent. */
+  /** The newest of these snapshots that contains the extent. */
   public static Optional<Holder> newestWith(List<Holder> holders, ExtentRow extent) {
     return holders.stream().filter(holder -> extent.belongsTo(holder.version)).findFirst();
   }
 
   /**
-   * Up to {@code limit} files with bytes in a chunk. Bytes that no live file has are named by the
-   * file in the newest snapshot that has them.
+   * Up to {@code limit} files with bytes in a chunk. For bytes that no live file uses, it returns
+   * the file in the newest snapshot that contains them.
    */
   public List<Long> users(long group, long chunk, int limit) {
     Set<Long> users = new LinkedHashSet<>(t.filesOfChunk(group, chunk, limit));

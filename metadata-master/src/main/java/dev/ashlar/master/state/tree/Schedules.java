@@ -29,8 +29,8 @@ public final class Schedules {
    * The value of SCHEDULES. Fields may only be appended.
    *
    * @param retain empty in a row of level 4
-   * @param volumeFile the inode of the volume, so that a later one of its name has no schedule; or
-   *     0
+   * @param volumeFile the inode of the volume, so that a new volume of the same name does not
+   *     inherit the schedule; or 0
    */
   record Row(long everyMs, int keep, String retain, long lockMs, long volumeFile) {
     boolean appliesTo(Tables t, long directory, String volume) {
@@ -84,7 +84,7 @@ public final class Schedules {
     Row old = c.get(Row.class, key(c, m.directory(), m.volume()));
     int keep = m.keep();
     if (old == null || !old.appliesTo(c, m.directory(), m.volume())) {
-      // A client of 0.4.0 renames a volume by setting what it has listed under the former name.
+      // A 0.4.0 client renames a volume by setting the schedule that it listed under the old name.
       long file =
           c.level() < FeatureLevel.SCHEDULE_RETENTION ? 0 : inodeOf(c, m.directory(), m.volume());
       old =
@@ -187,7 +187,7 @@ public final class Schedules {
     }
   }
 
-  /** Only a volume without snapshots can be removed, so this one has merely lost its file. */
+  /** Whether a volume has snapshots. If so it was not removed, even if its file is missing. */
   private static boolean hasSnapshots(Tables t, long directory, String volume) {
     return !t.keys(Table.ENTRIES.key(directory, volume + "@"), 1).isEmpty();
   }

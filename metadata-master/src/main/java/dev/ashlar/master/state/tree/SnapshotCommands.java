@@ -29,10 +29,10 @@ import org.jspecify.annotations.NullMarked;
 /** Creates and deletes directory snapshots. */
 @NullMarked
 public final class SnapshotCommands {
-  /** Each version of a file makes reading its older ones slower. */
+  /** Limited, because each version of a file slows down reads of its older versions. */
   static final int MAX_PER_DIRECTORY = 1_024;
 
-  /** Half of the slots, so that a free one is near and is not reused soon. */
+  /** Half of the slots, so that a free slot is found quickly and is not reused soon. */
   static final int MAX_SNAPSHOTS = 16_384;
 
   /** The value of RETAINED_FILES. */
@@ -83,7 +83,7 @@ public final class SnapshotCommands {
     return new MasterReply.Done();
   }
 
-  /** Refuses until the rows from earlier feature levels are ready for snapshots and quotas. */
+  /** Refuses until the first usage count after an upgrade has finished. */
   static void requireCounted(Tables t) {
     if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
       throw new Refusal(
@@ -210,7 +210,7 @@ public final class SnapshotCommands {
         new SnapshotRow.Head(head.count(), head.lastSlot(), head.heldBytes() + bytes));
   }
 
-  /** Storing an extent map again queues its file for the leader, which decides what must stay. */
+  /** Cleans up after a deleted snapshot. Storing a file's map queues it for reclamation. */
   public void sweep(Continuation.SweepSnapshot m) {
     boolean done =
         c.forEachKey(
@@ -246,9 +246,7 @@ public final class SnapshotCommands {
     }
   }
 
-  /**
-   * The bytes of a file's current extents if it is {@code deleted}, or else of its retired ones.
-   */
+  /** The bytes that a snapshot keeps of a file: current extents if deleted, else retired ones. */
   public static long retainedBytes(Tables t, long snapshot, long inode, boolean deleted) {
     RetainedRow row = t.get(RetainedRow.class, retainedKey(snapshot, inode, deleted));
     return row == null ? 0 : row.bytes;

@@ -23,7 +23,7 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public final class SnapshotFence {
-  /** Each retry of the command renews this. */
+  /** How long a fence lasts. Each retry of the snapshot command renews it. */
   private static final long DURATION_NS = 5_000_000_000L;
 
   private static final int PAGE = 1_024;

@@ -51,7 +51,7 @@ public final class TreeGuard {
     }
   }
 
-  /** Refuses a path that leads into the snapshots of a directory, which has no such entry. */
+  /** Refuses a change under {@code .snapshots}, which would otherwise look like a missing name. */
   public static void requireLive(Changes c, long directory, String missingName) {
     if (missingName.equals(SnapshotIds.DIRECTORY) && SnapshotRow.anyOf(c, directory)) {
       requireLive(SnapshotIds.of(SnapshotIds.LIST_SLOT, directory));

@@ -43,7 +43,7 @@ public record Upload(long area, long bucket, long directory) {
         : null;
   }
 
-  /** The directory whose quotas limit what is in this one: that of the object, if it has parts. */
+  /** The directory whose quotas apply here: for upload parts, that of the future object. */
   public static long limitedLike(Tables t, long directory) {
     Upload upload = in(t, directory);
     return upload == null ? directory : upload.target(t).deepestDirectory();
@@ -70,7 +70,7 @@ public record Upload(long area, long bucket, long directory) {
         + UsageLedger.pending(t, directory).totals().allocatedBytes();
   }
 
-  /** The place of the object that it will become, whose key the gateway stores as in a URL. */
+  /** The path of the object being uploaded. The gateway stores its key URL-encoded. */
   KeyPath target(Tables t) {
     byte[] fields = t.bytes(Inodes.xattrKey(directory, ObjectCommand.DIGEST));
     Matcher key = KEY.matcher(fields == null ? "" : new String(fields, ISO_8859_1));
