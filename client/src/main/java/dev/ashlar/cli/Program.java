@@ -214,7 +214,7 @@ public final class Program {
     return (end < 0 ? arguments : arguments.subList(0, end)).contains("--help");
   }
 
-  /** The operands that may select an action. Wrong arguments must not stand in the way of help. */
+  /** Returns the operands before --help, which may select an action. Ignores parse errors. */
   private static List<String> operandsBeforeHelp(CliCommand command, List<String> arguments) {
     List<String> before = arguments.subList(0, arguments.indexOf("--help"));
     try {

@@ -26,7 +26,7 @@ public final class ChangeWatcher implements AutoCloseable {
     TREE
   }
 
-  /** A request cannot be changed while it waits, so a file that is opened is noticed this late. */
+  /** The longest poll. A running poll cannot cover newly opened files, which wait this long. */
   private static final long OPEN_FILES_WAIT_NS = 500_000_000L;
 
   private final ClientServices services;
@@ -38,7 +38,7 @@ public final class ChangeWatcher implements AutoCloseable {
   private final boolean openFilesOnly;
   private long position = PosixRequest.ReadChanges.NOW;
 
-  /** The files that the last request asked about, and its position. Null stands for all. */
+  /** The inodes that the last request watched (null for all), and its starting position. */
   private long @Nullable [] watched;
 
   private long watchedFrom;
@@ -95,7 +95,7 @@ public final class ChangeWatcher implements AutoCloseable {
     return page;
   }
 
-  /** The last request did not cover the files that were opened since, so those are read first. */
+  /** Returns the missed changes of files opened since the last request, or else the next page. */
   private PosixReply.ChangePage nextPageOfOpenFiles(long waitNs) throws AshlarException {
     long[] open = files.inodes();
     long[] known = watched;

@@ -59,7 +59,7 @@ public final class DirectoryQuotas {
   }
 
   /**
-   * For each of these quotas, the parts of its used bytes that are not in the files of its tree.
+   * For each quota, returns the usage that is charged to it but is not in the files of its tree.
    */
   public List<TreeReply.PendingUsage> pending(List<TreeReply.Quota> quotas) throws AshlarException {
     if (!services.level().atLeast(FeatureLevel.PENDING_USAGE)) {
@@ -84,8 +84,8 @@ public final class DirectoryQuotas {
 
   /**
    * Lets this client exceed the quotas in a tree by these amounts while it rebuilds the tree, until
-   * it passes zeros or ends. Needs feature level 5 and credentials without a uid. With credentials
-   * for one path, the tree can grow to twice a quota at most.
+   * it calls this with zeros or ends. Needs feature level 5 and credentials without a uid. With
+   * credentials for one path, the tree can grow to twice a quota at most.
    */
   public void overdraw(long directory, long bytes, long files) throws AshlarException {
     FeatureLevel.require(services.level().current(), FeatureLevel.PENDING_USAGE, "An overdraft");

@@ -63,7 +63,7 @@ public final class DiskBackups {
     }
   }
 
-  /** Tells the disks where the backups are. Returns one message for each that failed. */
+  /** Writes the backup manifest to the disks. Returns a message for each disk that failed. */
   public List<String> publish() throws AshlarException {
     List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
     return backups.isEmpty()
@@ -76,7 +76,7 @@ public final class DiskBackups {
    *
    * @param servers the addresses of the chunk servers
    * @param credentials those of an admin; null without TLS
-   * @param warnings receives the problems that were overcome
+   * @param warnings receives a message for each non-fatal problem
    */
   public static void download(
       List<String> servers, @Nullable Credentials credentials, Path file, Consumer<String> warnings)

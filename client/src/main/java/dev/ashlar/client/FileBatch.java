@@ -104,7 +104,7 @@ public final class FileBatch {
     return outcomes;
   }
 
-  /** Returns a file's outcome in its pack. A file without one is written alone, unless all fail. */
+  /** Returns a file's result. If it was not packed, throws {@code failure} or writes it alone. */
   private Attr finish(Entry file, SmallFile packed, @Nullable AshlarException failure)
       throws AshlarException {
     CompletableFuture<Optional<Attr>> outcome = packed.outcome();

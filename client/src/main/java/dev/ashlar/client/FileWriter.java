@@ -40,15 +40,15 @@ public interface FileWriter extends WritableByteChannel {
   }
 
   /**
-   * Gives the buffers that all writers of a client share back until the next write. Call it before
-   * a long wait for more data. It makes nothing durable.
+   * Releases this writer's share of the client's buffers until the next write. Call it before a
+   * long wait for more data. It makes nothing durable.
    */
   default void pause() throws AshlarException {}
 
   /**
-   * Announces how many bytes will be written in all, without holes, and has the quotas keep room
-   * for them. If they do not fit, this fails with NO_SPACE and discards the file. Less than 1 MiB
-   * is checked only by the commit, as is everything below feature level 5.
+   * Declares the total bytes to be written, excluding holes, and reserves them in the quotas. If
+   * they do not fit, this fails with NO_SPACE and discards the file. Sizes under 1 MiB, and all
+   * sizes below feature level 5, are checked only by the commit.
    */
   default void reserve(long bytes) throws AshlarException {}
 

@@ -155,8 +155,8 @@ public final class ObjectStore {
   }
 
   /**
-   * While a client lease exists, level 4 refuses a removal that also prunes the parent. So the
-   * parent loses its mark for a moment, and is pruned by itself.
+   * Removes an object and prunes its parent in two steps, because level 4 refuses the combined
+   * command while a client lease exists. The parent's IMPLICIT attribute is cleared meanwhile.
    */
   private boolean removeThenPrune(
       long bucket, String key, CommitFiles.Condition condition, long parent)
@@ -173,7 +173,7 @@ public final class ObjectStore {
     return removed;
   }
 
-  /** Another gateway may be doing the same. */
+  /** Sets or removes the IMPLICIT attribute. Tolerates another gateway doing the same. */
   private void mark(long directory, Command change) throws AshlarException {
     try {
       services.masters().run(change);

@@ -219,7 +219,7 @@ public final class OpenFile implements Closeable {
     return attr();
   }
 
-  /** Returns whether the file's writes were among the queued operations. */
+  /** Syncs the write-back queue. Returns whether it included this file's writes. */
   private boolean syncQueue() throws AshlarException {
     checkOpen();
     boolean queued = memory != null && memory.tryFlush();

@@ -145,7 +145,7 @@ public final class PosixFileSystem implements Closeable {
         && links.stream().noneMatch(this::isDelegated);
   }
 
-  /** Those of the remembered names that other clients have changed since. */
+  /** Returns the cached links that another client has changed. */
   public List<NodeRequest.Link> staleLinks(List<NodeRequest.Link> links) throws AshlarException {
     List<NodeRequest.Link> unsure = links.stream().filter(link -> !isDelegated(link)).toList();
     List<NodeRequest.Link> stale = new ArrayList<>();
@@ -278,8 +278,8 @@ public final class PosixFileSystem implements Closeable {
   }
 
   /**
-   * Returns the attributes if the commit has made the whole change. Spares the next {@link
-   * #allocatedBytes} a request if the buffered writes are the whole file.
+   * Commits buffered writes before a setattr. Returns the attributes if that commit also set the
+   * time, and null if the command is still needed. Caches the allocated size if it is known.
    */
   private @Nullable Attr publishBeforeSetattr(Command.SetAttr change) throws AshlarException {
     long inode = change.inode();
@@ -347,7 +347,7 @@ public final class PosixFileSystem implements Closeable {
         noReplace ? null : newName);
   }
 
-  /** Runs a command by which the file with this name, if any, loses it. */
+  /** Runs an unlink or rename that removes this name, and keeps an open file usable. */
   private void remove(Command command, long parent, @Nullable String name) throws AshlarException {
     if (writeBack.tryApply(command) == null) {
       if (name != null) {
@@ -357,7 +357,7 @@ public final class PosixFileSystem implements Closeable {
     }
   }
 
-  /** Opening for reading takes no hold, to save a log entry. */
+  /** Takes a hold on an open file before it is unlinked. Read-only opens have none yet. */
   private void retainIfOpen(long parent, String name) throws AshlarException {
     if (files.isEmpty()) {
       return;
@@ -482,7 +482,7 @@ public final class PosixFileSystem implements Closeable {
     writeBack.sync(inode);
   }
 
-  /** Like {@link #sync()}, but leaves a loss or a full cluster for that to report. */
+  /** Commits the queued operations. The next {@link #sync()} reports a loss or a full cluster. */
   public void flush() throws AshlarException {
     writeBack.order(true);
   }

@@ -44,7 +44,7 @@ public final class PosixXattrs {
     return Calls.orNull(() -> fs.getxattr(inode, name), ErrorCode.NO_ATTRIBUTE);
   }
 
-  /** The masters remove the capabilities when the buffered writes are published. */
+  /** Whether this is the capability attribute, which committing the buffered writes will remove. */
   private boolean isDropped(long inode, String name) {
     return name.equals(Attrs.CAPABILITY)
         && files.find(inode).filter(SharedFile::isDirty).isPresent();

@@ -104,13 +104,13 @@ public final class Snapshots {
     return services.masters();
   }
 
-  /** Saturates, so that the masters refuse an excessive term. */
+  /** Converts to milliseconds. An overflow saturates, so that the masters refuse the term. */
   private static long millis(Duration term) {
     return TimeUnit.MILLISECONDS.convert(term);
   }
 
   /**
-   * Keeps everybody from removing or changing a snapshot for a term from now. Fails with the reason
+   * Prevents the removal or change of a snapshot for a term from now. Fails with the reason
    * SNAPSHOT_LOCKED if its lock would be shortened. Locks and holds need feature level 5.
    */
   public void lock(long directory, String name, Duration term) throws AshlarException {

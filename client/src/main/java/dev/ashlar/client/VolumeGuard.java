@@ -132,7 +132,7 @@ public final class VolumeGuard {
     }
   }
 
-  /** Finds a gateway whose clients are connected but have not written yet. */
+  /** Returns the host of a gateway with connected clients, even if they have not written yet. */
   private Optional<String> gatewayHost(long inode) throws AshlarException {
     PosixRequest.TestLock test =
         new PosixRequest.TestLock(
@@ -163,7 +163,7 @@ public final class VolumeGuard {
     return found;
   }
 
-  /** Asking without the right to do so would fill the audit log. */
+  /** Whether the credentials cover the volumes. Denied requests would fill the audit log. */
   private boolean mayAccessVolumes() {
     Credentials credentials = fs.credentials();
     if (credentials == null) {

@@ -27,8 +27,8 @@ public sealed interface Change {
    * The attributes of an object.
    *
    * @param mode the whole st_mode
-   * @param target that of a symbolic link, else empty
-   * @param policy that of a file; empty in a stream, whose receiver has its own policies
+   * @param target the target of a symbolic link, else empty
+   * @param policy the policy of a file; empty in a stream, whose receiver has its own policies
    */
   record Metadata(
       int mode,

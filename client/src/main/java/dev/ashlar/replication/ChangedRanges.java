@@ -50,17 +50,17 @@ public final class ChangedRanges {
     return null;
   }
 
-  /** The chunk that has the last range of the second file. */
+  /** The chunk that stores the last returned range of the second file. */
   long chunk() {
     return after.chunk;
   }
 
-  /** The offset of that range in its chunk, minus that in the file. */
+  /** The offset of that range in its chunk, minus its offset in the file. */
   long shift() {
     return after.shift;
   }
 
-  /** The extent or hole at an offset, which only grows. */
+  /** Tracks the extent or hole at an offset that only moves forward. */
   private static final class Cursor {
     private final AshlarFileSystem fs;
     private final @Nullable Attr file;

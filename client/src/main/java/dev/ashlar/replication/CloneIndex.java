@@ -17,18 +17,18 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the receiver of one transfer already has shared data: in files of the base, and in new
- * files that were sent before. Only {@link #search} is thread-safe.
+ * Tracks where the receiver of one transfer already has shared data: in files of the base, and in
+ * new files that were sent before. Only {@link #search} is thread-safe.
  */
 final class CloneIndex {
-  /** A full index starts over, and so forgets the new files. */
+  /** At this size the index is cleared, and so forgets the new files. */
   private static final int MAX_EXTENTS = 250_000;
 
   /**
-   * The files with which one shares its new data.
+   * The files that share a file's new data.
    *
-   * @param earlier those of the base
-   * @param shared whether there is one in the same snapshot
+   * @param earlier such files in the base
+   * @param shared whether such a file exists in the same snapshot
    */
   record Clones(List<TreeReply.Located> earlier, boolean shared) {
     static final Clones NONE = new Clones(List.of(), false);
@@ -36,7 +36,7 @@ final class CloneIndex {
 
   private record Position(long chunk, long offset) {}
 
-  /** A range of a chunk up to {@code end}, which the file has at its offset minus {@code shift}. */
+  /** A chunk range up to {@code end}. Its file offset is its chunk offset minus {@code shift}. */
   private record Source(long end, long shift, String basePath, long link) {}
 
   private final AshlarFileSystem fs;
@@ -113,9 +113,9 @@ final class CloneIndex {
   }
 
   /**
-   * The start of a file range.
+   * The leading part of a file range.
    *
-   * @param record null if the receiver lacks its data
+   * @param record the clone record, or null if the receiver lacks the data
    */
   record Piece(long end, Change.@Nullable Clone record) {}
 

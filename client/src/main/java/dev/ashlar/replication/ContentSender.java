@@ -23,7 +23,7 @@ final class ContentSender {
   private final List<Change.Data> pieces = new ArrayList<>();
   private int bytes;
 
-  /** Is sent when the next range does not continue it. */
+  /** The pending clone record. It is sent once the next range does not extend it. */
   private Change.@Nullable Clone clone;
 
   private ContentSender(FileReader reader, ChangeSink sink) {
@@ -156,7 +156,7 @@ final class ContentSender {
     }
   }
 
-  /** Small pieces are read together, and full ones in sequence, which reads ahead. */
+  /** Queues a range to read. Small pieces are batched; full ones use read-ahead. */
   private void add(long from, long to) throws IOException {
     for (long at = from; at < to; at += Change.MAX_DATA_BYTES) {
       Change.Data piece =

@@ -196,8 +196,8 @@ public record DirectoryReplica(
   }
 
   /**
-   * Leaves a transfer to {@link TreeReceiver} if that refuses it at once, or must first resume or
-   * undo another.
+   * Forecasts a transfer, unless {@link TreeReceiver} would refuse it at once, or must first resume
+   * or undo another one.
    *
    * @param baseGuid null if the transfer has no base
    */

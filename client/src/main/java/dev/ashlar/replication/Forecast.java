@@ -16,10 +16,10 @@ import java.util.Set;
 
 /**
  * Refuses a transfer before its first change if its result exceeds a quota, or lacks a directory
- * that must stay. In doubt it lets the transfer start, which is then undone if it fails.
+ * that cannot be removed. If unsure, it lets the transfer start, which is then undone if it fails.
  */
 final class Forecast {
-  /** Due to a concurrent change, or to an invalid stream that the transfer itself reports. */
+  /** Errors caused by a concurrent change, or by an invalid stream that the transfer reports. */
   private static final Set<ErrorCode> INCONCLUSIVE =
       Set.of(ErrorCode.NOT_FOUND, ErrorCode.VERSION_GONE, ErrorCode.INVALID);
 
@@ -33,10 +33,10 @@ final class Forecast {
   private final RemovalCheck removal;
   private final Map<Long, Overdraft.Use> quotas;
 
-  /** The directories below the top that have a quota or must stay. */
+  /** The directories below the top that have a quota or cannot be removed. */
   private final Set<Long> inner = new HashSet<>();
 
-  /** By the directories of the quotas whose result is known. */
+  /** The predicted growth by quota directory. Quotas with an unknown result are absent. */
   private final Map<Long, Totals> growth = new LinkedHashMap<>();
 
   /**
@@ -53,7 +53,7 @@ final class Forecast {
     inner.retainAll(Set.copyOf(paths(directory).values()));
   }
 
-  /** Those of the inner directories that a state of the tree has, by their paths. */
+  /** Returns the {@link #inner} directories that exist in a state of the tree, by path. */
   private Map<String, Long> paths(long tree) throws AshlarException {
     Map<String, Long> paths = new HashMap<>();
     fs.snapshots()
@@ -74,7 +74,7 @@ final class Forecast {
         (quota, sum) -> inner.contains(quota) ? sum : sum.plus(new Totals(0, 0, 0, count)));
   }
 
-  /** Adds the undoing of the changes since a snapshot. Returns whether its result is known. */
+  /** Adds the effect of reverting to a snapshot. Returns whether the result is known. */
   boolean addReturn(World world, long frozen) throws IOException {
     removal.requirePart(directory, frozen, _ -> false);
     return add(
@@ -121,7 +121,7 @@ final class Forecast {
     return true;
   }
 
-  /** Fails with NO_SPACE if all that was added grows a tree beyond its quota. */
+  /** Fails with NO_SPACE if the predicted growth exceeds a quota. */
   void requireFit() throws AshlarException {
     for (Overdraft.Use use : quotas.values()) {
       Totals added = growth.getOrDefault(use.quota().directory(), Totals.NONE);

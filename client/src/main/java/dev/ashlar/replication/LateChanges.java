@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.LongAccumulator;
 enum LateChanges {
   NONE,
 
-  /** The changes may be requests of the transfer that waited out an outage. */
+  /** The changes may come from the transfer's own requests, delayed by an outage. */
   UNCLEAR,
 
   FOREIGN;

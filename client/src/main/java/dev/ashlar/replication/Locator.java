@@ -13,9 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Tells where the files of a walk are in another state of the tree, with one request for each page.
- */
+/** Locates the files of a walk in another state of the tree, with one request for each page. */
 final class Locator {
   private final AshlarFileSystem fs;
   private final long tree;

@@ -78,7 +78,7 @@ public final class OrderedTasks implements AutoCloseable {
     }
   }
 
-  /** Each request of a task has its own deadline. */
+  /** Waits without a timeout, because each request of a task has its own deadline. */
   private Step await(CompletableFuture<Step> task) throws IOException {
     try {
       return world.await(task, Long.MAX_VALUE);

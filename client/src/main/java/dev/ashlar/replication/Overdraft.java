@@ -18,7 +18,7 @@ import java.util.Set;
  */
 final class Overdraft implements AutoCloseable {
   /**
-   * @param bytes those of the files that have a name
+   * @param bytes the usage of the files that have a name
    */
   record Use(TreeReply.Quota quota, long bytes) {}
 
@@ -26,7 +26,7 @@ final class Overdraft implements AutoCloseable {
   private final long directory;
   private final Map<Long, Use> before;
 
-  /** Whether the usage before may itself be overdrawn, and so excuses nothing. */
+  /** Whether the transfer resumes. Its initial usage may then be overdrawn, and is no baseline. */
   private final boolean resumes;
 
   private Overdraft(AshlarFileSystem fs, long directory, boolean resumes) throws AshlarException {
@@ -36,14 +36,14 @@ final class Overdraft implements AutoCloseable {
     before = fs.featureLevel() < FeatureLevel.PENDING_USAGE ? Map.of() : uses(fs, directory);
   }
 
-  /** A restore only clones data, so it needs no bound. */
+  /** Allows an unlimited overdraft, because a restore only clones data. */
   static Overdraft forRestore(AshlarFileSystem fs, long directory) throws AshlarException {
     Overdraft overdraft = new Overdraft(fs, directory, false);
     overdraft.set(Long.MAX_VALUE, Long.MAX_VALUE);
     return overdraft;
   }
 
-  /** A receive keeps at most the present tree beside its result, and a directory for that. */
+  /** Allows an overdraft of the current tree's size, plus one inode for the trash directory. */
   static Overdraft forReceive(AshlarFileSystem fs, long directory, boolean resumes)
       throws AshlarException {
     Overdraft overdraft = new Overdraft(fs, directory, resumes);

@@ -32,7 +32,7 @@ final class RemovalCheck {
   private final AshlarFileSystem fs;
   private final @Nullable PeerIdentity identity;
 
-  /** By directory, why it must stay. */
+  /** The directories that cannot be removed, with the reason for each. */
   private final Map<Long, String> obstacles = new LinkedHashMap<>();
 
   private final boolean guarded;
@@ -109,7 +109,7 @@ final class RemovalCheck {
     }
   }
 
-  /** Policies and permissions have no index, so limited credentials need a walk. */
+  /** Checks one directory. Limited credentials need a walk: policies and modes have no index. */
   private void requireDirectory(String path, Attr attr) throws AshlarException {
     requireNoObstacle(attr.inode());
     if (guarded && !attr.policy().isEmpty() && uid() != 0 && uid() != attr.uid()) {
@@ -145,7 +145,7 @@ final class RemovalCheck {
     }
   }
 
-  /** The directories of the cluster that must stay. */
+  /** All directories of the cluster that cannot be removed. */
   Set<Long> directories() {
     return obstacles.keySet();
   }

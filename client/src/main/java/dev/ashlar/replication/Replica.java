@@ -40,7 +40,7 @@ public interface Replica {
 
     void checkLockTerm(Duration term) throws IOException;
 
-    /** A time of the cluster that is not ahead. */
+    /** The cluster's time, which may be late but is never ahead. */
     Instant trustedTime() throws IOException;
   }
 

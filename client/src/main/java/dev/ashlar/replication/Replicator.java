@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  * Brings a copy up to date with its source. It keeps no state of its own: the snapshots on both
  * sides tell where to continue, so any interruption is harmless.
  *
- * @param target tells the snapshots for this copy from those for others
+ * @param target distinguishes the snapshots for this copy from those for others
  * @param keep how many of its snapshots the copy keeps
  * @param progress receives each record
  */

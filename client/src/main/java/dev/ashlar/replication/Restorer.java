@@ -63,7 +63,7 @@ public final class Restorer {
    * Like the other {@code restore}. Both refuse a result that does not fit into a quota. If only a
    * concurrent change makes it so, they undo their work.
    *
-   * @param notices receives a sentence for each quota and schedule that comes back or cannot
+   * @param notices receives a message for each quota and schedule that is restored or cannot be
    */
   public static void restore(
       AshlarFileSystem fs,
@@ -169,8 +169,8 @@ public final class Restorer {
   }
 
   /**
-   * Returns a part to this snapshot, the safety snapshot of a restore, which then has no use.
-   * Returns a snapshot of what it has replaced.
+   * Reverts a failed restore to this safety snapshot, and then deletes the snapshot. Returns a
+   * snapshot of the state that it replaced.
    */
   private Snapshot undo(List<String> path, Predicate<String> skipped) throws IOException {
     Snapshot failed = takeSafety();
@@ -192,7 +192,7 @@ public final class Restorer {
   }
 
   /**
-   * Covers the part and the directories above it that the restore has created.
+   * Restores the quotas and schedules of the path, and of the parents that the restore created.
    *
    * @param existed how many names of the path existed before
    */
@@ -233,7 +233,7 @@ public final class Restorer {
     }
   }
 
-  /** The entries of the longest start of a path that exists. It follows no link. */
+  /** Returns the entries of the longest existing prefix of a path. Follows no symbolic link. */
   private static List<MasterReply.Entry> follow(AshlarFileSystem fs, long root, List<String> path)
       throws AshlarException {
     List<MasterReply.Entry> found = new ArrayList<>();

@@ -11,7 +11,7 @@ import java.util.function.Consumer;
  * Gives a restored directory the quota and the schedule that it had in the snapshot. It replaces
  * neither, because an administrator has chosen the present one.
  *
- * @param notices receives a sentence for each setting that comes back or cannot
+ * @param notices receives a message for each setting that is restored or cannot be
  */
 record SettingsRestorer(
     AshlarFileSystem fs, TreeReply.Snapshot snapshot, Consumer<String> notices) {

@@ -10,8 +10,8 @@ import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 
 /**
- * A directory that keeps the objects that lose their names during a transfer until its end, so that
- * they can get other names and the transfer can be undone.
+ * A directory that holds the objects unlinked by a transfer until the transfer ends, so that they
+ * can be linked again and the transfer can be undone.
  */
 final class Trash {
   private final AshlarFileSystem fs;
@@ -21,7 +21,7 @@ final class Trash {
   private volatile long inode;
 
   /**
-   * @param transfer tells this directory from those of other transfers
+   * @param transfer distinguishes this directory from those of other transfers
    */
   Trash(AshlarFileSystem fs, long parent, long transfer) {
     this.fs = fs;

@@ -235,7 +235,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return directories.getFirst();
   }
 
-  /** What an interrupted transfer has left under a name of the current directory. */
+  /** Returns the entry that an interrupted transfer left in the current directory, or null. */
   private @Nullable Attr leftover(String name) throws AshlarException {
     FileNames.check(name);
     return mode == Mode.RESUME ? find(fs, current().inode, name) : null;

@@ -37,7 +37,7 @@ final class TreeGrowth implements ChangeSink {
   /** The new directories of the objects that have lost their names, or {@link #REMOVED}. */
   private final Map<String, String> parents = new HashMap<>();
 
-  /** The loss of files with several names, which may count under any of them. */
+  /** The shrinkage of hard-linked files. It may count under any directory, so it applies to all. */
   private Totals anywhere = Totals.NONE;
 
   private String entered = "/";
@@ -93,7 +93,7 @@ final class TreeGrowth implements ChangeSink {
   }
 
   /**
-   * What an object of the base counts, with everything below it.
+   * Returns the quota usage of an object of the base, including everything below it.
    *
    * @param linked whether a walk counts the files with several names
    */
@@ -141,7 +141,7 @@ final class TreeGrowth implements ChangeSink {
     update = null;
   }
 
-  /** An attached file has moved if its old name is gone. Otherwise it only has a further name. */
+  /** Accounts for attached files: one has moved if its old name is gone, else it is a new link. */
   private void end() {
     attached.forEach((path, file) -> {
       if (ancestors(path).isEmpty()) {
@@ -156,9 +156,7 @@ final class TreeGrowth implements ChangeSink {
     return complete;
   }
 
-  /**
-   * The base paths of an object and of the directories above it in the result; none if it is gone.
-   */
+  /** The base paths of an object and its ancestors after the transfer; empty if it is removed. */
   private Set<String> ancestors(String path) {
     Set<String> found = new HashSet<>(Set.of("/"));
     for (String at = path; !at.equals("/"); at = parents.getOrDefault(at, Paths.parent(at))) {
@@ -169,7 +167,7 @@ final class TreeGrowth implements ChangeSink {
     return found;
   }
 
-  /** The growth of the top, and of those of these directories that remain, by base paths. */
+  /** Returns the growth of the top and of each given directory that remains, by base path. */
   Map<String, Totals> of(Set<String> directories) {
     Map<String, Totals> sums = new HashMap<>(Map.of("/", anywhere));
     directories.stream()
@@ -196,7 +194,7 @@ final class TreeGrowth implements ChangeSink {
       extents = new ChangedRanges(fs, null, old);
     }
 
-    /** The bytes in a range of the old file that are not holes, and are beyond earlier ranges. */
+    /** Counts the data bytes of the old file in a range, except for those already counted. */
     long oldData(long offset, long to) throws AshlarException {
       long from = Math.max(offset, counted);
       counted = Math.max(counted, to);

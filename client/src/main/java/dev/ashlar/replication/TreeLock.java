@@ -15,7 +15,7 @@ final class TreeLock implements AutoCloseable {
   /** Outlasts the lease of a process that was killed. */
   private static final Duration WAIT = Duration.ofSeconds(35);
 
-  /** A byte that no user of {@code ashlar lock} means. */
+  /** The offset of the locked byte, chosen to avoid the ranges that users lock. */
   private static final long START = FileLocks.END - 1;
 
   private final PosixFileSystem posix;

@@ -51,10 +51,10 @@ public final class TreeReceiver implements Replica.Receiver {
 
   private @Nullable Snapshot marker;
 
-  /** Has the changes that this transfer has undone by force. */
+  /** The safety snapshot with the changes that a forced transfer has undone, or null. */
   private @Nullable Snapshot forced;
 
-  /** Whether those changes include a part of an earlier transfer. */
+  /** Whether those changes include a part of an interrupted transfer. */
   private boolean wasTorn;
 
   private @Nullable TreeEditor editor;
@@ -128,7 +128,7 @@ public final class TreeReceiver implements Replica.Receiver {
         }
       }
     } catch (AshlarException e) {
-      // Someone else uses it by now, or the caller is reporting that the cluster has failed.
+      // Another client uses the directory now, or the caller is already reporting an outage.
     }
   }
 
@@ -304,9 +304,9 @@ public final class TreeReceiver implements Replica.Receiver {
   }
 
   /**
-   * Returns the safety snapshot.
+   * Reverts the directory to an earlier snapshot, and returns the safety snapshot.
    *
-   * @param notice null to tell nobody
+   * @param notice a message for the user, or null
    */
   private Snapshot returnTo(Snapshot earlier, @Nullable String notice) throws IOException {
     Restorer restorer = new Restorer(fs, world, lock, earlier);

@@ -22,8 +22,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns the difference between two states of a directory into {@link Change}s. Its work follows the
- * change, and its memory only the number of new files with several names. For one transfer.
+ * Turns the difference between two states of a directory into {@link Change}s. Work grows with the
+ * changes, and memory with the number of new hard-linked files. For one transfer.
  */
 final class TreeSender implements AutoCloseable {
   /** The extended attribute that holds the policy of a directory. */
@@ -47,8 +47,8 @@ final class TreeSender implements AutoCloseable {
   private boolean outline;
 
   /**
-   * @param local the sink again if it is in the same cluster, so that data is cloned and policies
-   *     are kept
+   * @param local the same object as {@code sink} if that is in this cluster, so that data is cloned
+   *     and policies are kept
    */
   TreeSender(AshlarFileSystem fs, World world, ChangeSink sink, @Nullable TreeEditor local) {
     this.fs = fs;
@@ -87,7 +87,7 @@ final class TreeSender implements AutoCloseable {
     sink.accept(new Change.End(metadata(root)));
   }
 
-  /** Sends what an unrelated directory lacks. That reads all files which both have by name. */
+  /** Sends the differences from an unrelated directory. Reads all files that both have. */
   void sendComparison(AshlarFileSystem other, long from, long to) throws IOException {
     compared = other;
     findClones(0, to);
@@ -185,7 +185,7 @@ final class TreeSender implements AutoCloseable {
     }
   }
 
-  /** The file of the receiver with which one is compared; null if there is no comparison. */
+  /** The receiver's file to compare with; null if there is no comparison. */
   private ContentSender.@Nullable Original original(Attr old, String basePath) {
     return compared == null || NodeType.of(old) != NodeType.FILE || old.size() == 0
         ? null

@@ -62,8 +62,8 @@ public final class BackgroundBackup implements Job {
    * Takes a backup and publishes it.
    *
    * @param id a random number
-   * @param pin how long it keeps its data
-   * @param warnings receives a message for each disk that was not told
+   * @param pin how long the backup keeps its data
+   * @param warnings receives a message for each disk that did not store the manifest
    */
   public static BackupInfo take(
       ClusterAdmin admin, long id, Duration pin, Consumer<String> warnings) throws IOException {

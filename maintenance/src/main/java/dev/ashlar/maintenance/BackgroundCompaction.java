@@ -21,7 +21,7 @@ final class BackgroundCompaction implements Job {
   /** Small level-1 packs are left alone for this many rounds, as more may follow. */
   private static final int SETTLED_AFTER = 5;
 
-  /** A round that finds no work skips one further round for each multiple of this that it took. */
+  /** After a round without work, one round is skipped for each multiple of this that it took. */
   private static final Duration SEARCH_PER_ROUND = Duration.ofMillis(500);
 
   private static final int MAX_SKIPPED_ROUNDS = 60;
@@ -60,7 +60,7 @@ final class BackgroundCompaction implements Job {
     long start = System.nanoTime();
     servedRequests = requests.getAsLong();
     long skipped = round();
-    // Requests that find no work cannot keep the leader searching.
+    // After a slow round without work, delay requests too, to limit the load on the leader.
     long end = System.nanoTime();
     nextRequestNs = end + (skipped == 0 ? 0 : 10 * (end - start));
     nextRoundNs = end + interval.multipliedBy(1 + skipped).toNanos();

@@ -101,12 +101,12 @@ final class BackgroundReencoding implements Job {
         });
   }
 
-  /** The job only waits then, and health reports the outage. */
+  /** Whether a failure is due to absent disks. The job then waits; health reports the outage. */
   private static boolean disksAreAbsent(Exception e) {
     return e instanceof AshlarException known && NarrowPolicy.offeredBy(known).isPresent();
   }
 
-  /** A rotation of the shares ends no round, or a long search might never reach its end. */
+  /** Only a new share count ends a round. If rotation did, a long search might never finish. */
   private boolean isCurrent(Assignment assigned) {
     return assignments.get().shares() == assigned.shares();
   }

@@ -259,7 +259,7 @@ public final class ReplicateCommand extends DescribedCommand {
   }
 
   /**
-   * @param undone set once the copy has reported a safety snapshot, so that --force is used up
+   * @param undone set once the copy has reported a safety snapshot, so that --force applies once
    */
   private record Rounds(
       Invocation in,
@@ -276,7 +276,7 @@ public final class ReplicateCommand extends DescribedCommand {
               "replication",
               source + " to " + in.text("to", "") + " as " + target,
               RealWorld.INSTANCE);
-      // Without its failures: an outage of the other site is no warning about this cluster.
+      // Omit the failures: an outage of the other site must not raise a warning in this cluster.
       try (var _ =
           new JobReporter(() ->
               here.admin()
@@ -300,7 +300,7 @@ public final class ReplicateCommand extends DescribedCommand {
           succeeded = true;
           Thread.sleep(every.minusNanos(System.nanoTime() - startNs));
         } catch (AshlarException e) {
-          if (!succeeded && isMistake(e.code())) {
+          if (!succeeded && isArgumentError(e.code())) {
             throw e;
           }
           counters.failures.incrementAndGet();
@@ -314,7 +314,7 @@ public final class ReplicateCommand extends DescribedCommand {
     }
 
     /** Whether a failure of the first round is due to the arguments. */
-    private static boolean isMistake(ErrorCode code) {
+    private static boolean isArgumentError(ErrorCode code) {
       return Set.of(
               ErrorCode.INVALID,
               ErrorCode.NOT_FOUND,
@@ -348,7 +348,7 @@ public final class ReplicateCommand extends DescribedCommand {
           notices);
     }
 
-    void round(boolean force, boolean current) throws IOException {
+    void round(boolean force, boolean awaitWriteBack) throws IOException {
       Replica.Point point;
       long bytes;
       try (Progress progress = Progress.start("replicate", in.terminal())) {
@@ -361,7 +361,7 @@ public final class ReplicateCommand extends DescribedCommand {
                 });
         job.newestCommon()
             .ifPresent(common -> counters.copiedMs.set(common.createdNs() / 1_000_000));
-        point = job.round(options, force, current);
+        point = job.round(options, force, awaitWriteBack);
         bytes = progress.doneBytes();
       }
       counters.copiedMs.set(point.createdNs() / 1_000_000);

@@ -39,7 +39,7 @@ interface ScheduledHistory {
   void remove(String name) throws AshlarException;
 
   /**
-   * @param share this schedule's fraction of the cluster's last snapshots
+   * @param share this schedule's fraction of the cluster's reserve of snapshots
    */
   record OfDirectory(AshlarFileSystem files, World world, long directory, double share)
       implements ScheduledHistory {
@@ -88,7 +88,7 @@ interface ScheduledHistory {
 
   record OfVolume(AshlarFileSystem files, Volumes volumes, long directory, String volume)
       implements ScheduledHistory {
-    /** A volume's owner can create any number of such names, so not all are read. */
+    /** Reads a bounded number of names, because a volume's owner can create any number. */
     @Override
     public List<String> names() throws AshlarException {
       if (files.resolve(VolumeFiles.DIRECTORY).attr().inode() != directory) {

@@ -52,7 +52,7 @@ public final class ScheduledSnapshots implements Job {
   private final Map<ScheduleDetails, Exception> failures = new HashMap<>();
 
   /**
-   * @param anyScheduled spares an idle cluster the requests
+   * @param anyScheduled whether any schedule exists; if not, no requests are sent
    */
   public ScheduledSnapshots(BooleanSupplier anyScheduled, AshlarFileSystem files, World world) {
     this.anyScheduled = anyScheduled;
@@ -91,7 +91,7 @@ public final class ScheduledSnapshots implements Job {
     return Duration.ofMillis(Math.clamp(nextMs - world.wallMs(), 1, POLL.toMillis()));
   }
 
-  /** A later time means that the clock was set back. */
+  /** Whether a schedule is due. A wait over one interval means that the clock was set back. */
   private boolean isDue(ScheduleDetails schedule, long nowMs) {
     long waitMs = dueMs.getOrDefault(schedule, 0L) - nowMs;
     return waitMs <= 0 || waitMs > schedule.settings().everyMs();
@@ -106,7 +106,7 @@ public final class ScheduledSnapshots implements Job {
     return named;
   }
 
-  /** The masters shorten very deep paths. All of those count as one entry of the root. */
+  /** The path for fair sharing. All paths that the masters have shortened share one root entry. */
   private static String place(ScheduleDetails schedule) {
     return schedule.path().startsWith("/")
         ? schedule.path() + "/" + schedule.settings().volume()
@@ -133,7 +133,7 @@ public final class ScheduledSnapshots implements Job {
     }
   }
 
-  /** Returns whether no expired snapshot is left. */
+  /** Takes the slot's snapshot and removes expired ones. Returns whether all of those are gone. */
   private boolean follow(
       ConfigureSchedule schedule, ScheduledHistory history, long slotMs, long nowMs)
       throws AshlarException {

@@ -70,7 +70,7 @@ record HealthView(
     }
   }
 
-  /** Asks the leader. A failure to get an answer is itself a verdict. */
+  /** Asks the leader. If that fails, returns a verdict that describes the failure. */
   static HealthView fetch(AshlarFileSystem fs) {
     try {
       HealthReport report = fs.admin().health();

@@ -103,7 +103,7 @@ abstract class LifecycleCommand extends CompoundCommand {
     }
   }
 
-  /** Only --for shortens a maintenance that has begun. */
+  /** The remaining maintenance time. Without --for, a repeated command must not shorten it. */
   private static long maintenanceLeftMs(Connection connection, String server) throws IOException {
     return connection.fs().admin().inventory().servers().stream()
         .filter(known -> known.name().equals(server))

@@ -65,7 +65,7 @@ public final class MkdirCommand extends FileCommand {
     }
   }
 
-  /** Creates none of the directories unless their names are valid and all fit into the quotas. */
+  /** Creates a directory and its parents, after checking all their names and the quotas. */
   private static Attr makeWithParents(Connection connection, String path) throws IOException {
     int missing = 0;
     for (String at = path; ; at = Paths.parent(at)) {

@@ -78,7 +78,7 @@ public final class RmCommand extends FileCommand {
   record Removal(RemoteFiles files, Tasks tasks, Progress progress)
       implements TreeWalk.Visitor<Long> {
     /**
-     * Refuses before anything is removed. Other faults of an operand are left to {@link #operand}.
+     * Checks all operands before removing any. {@link #operand} reports paths that do not resolve.
      */
     void requireAllRemovable(List<String> operands, boolean recursive) throws IOException {
       List<Long> trees = new ArrayList<>();

@@ -55,10 +55,7 @@ public final class RollbackFindings {
     out.println(advice(state));
   }
 
-  /**
-   * The files and directories of a restored backup that had changed since. Those of directories end
-   * with a slash.
-   */
+  /** The paths that changed after the restored backup was taken. Directories end with a slash. */
   public record Changed(List<String> paths, boolean incomplete) {}
 
   /** Empty unless a backup was restored and is not accepted yet. */

@@ -21,7 +21,7 @@ import org.apache.commons.cli.Option;
  */
 public record Action(
     String usage, String summary, Handler handler, List<Option> options, List<String> aliases) {
-  /** Each of these words is accepted wherever the other ends a name. */
+  /** Synonyms for the last word of an action's name. */
   private static final Map<String, String> SYNONYMS =
       Map.of("rm", "remove", "remove", "rm", "list", "ls", "info", "show", "show", "info");
 

@@ -21,9 +21,9 @@ public interface GatewayMonitor extends AutoCloseable {
     void check(Invocation in) throws UsageException;
 
     /**
-     * Returns null if HTTP is off.
+     * Opens the endpoint, or returns null if HTTP is off.
      *
-     * @param gateways how many must be added before the process is ready
+     * @param gateways the number of gateways that must be added before the process is ready
      */
     @Nullable GatewayMonitor open(Invocation in, @Nullable Credentials credentials, int gateways)
         throws UsageException, FailedException;
@@ -33,7 +33,7 @@ public interface GatewayMonitor extends AutoCloseable {
   void addGateway(AshlarFileSystem fs, List<String> masterAddresses);
 
   /**
-   * @param copiedMs when the newest snapshot was taken that the copy has
+   * @param copiedMs the creation time of the newest replicated snapshot
    */
   void addReplication(
       String source, LongSupplier copiedMs, LongSupplier sentBytes, LongSupplier failures);

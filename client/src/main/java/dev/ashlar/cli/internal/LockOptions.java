@@ -27,7 +27,7 @@ public final class LockOptions {
     return in.has("lock") ? term(in, "lock") : Duration.ZERO;
   }
 
-  /** For a lasting setting: null without --lock, and zero for {@code none}. */
+  /** The value of --lock for a stored setting: null if absent, and zero for {@code none}. */
   public static @Nullable Duration setting(Invocation in) throws UsageException {
     return !in.has("lock")
         ? null

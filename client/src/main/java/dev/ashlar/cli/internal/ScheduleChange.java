@@ -96,9 +96,7 @@ public record ScheduleChange(
             : " " + going + " of its " + scheduled.size() + " snapshots will be removed.");
   }
 
-  /**
-   * A new schedule keeps as many snapshots as an earlier one has left, unless it is given --keep.
-   */
+  /** The defaults of a new schedule. They keep all snapshots that an earlier schedule has left. */
   private ConfigureSchedule defaults(long directory, String volume, int scheduled) {
     String none = Retention.NONE.toString();
     if (retention == null || retention.isEmpty()) {

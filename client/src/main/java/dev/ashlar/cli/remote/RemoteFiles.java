@@ -110,7 +110,7 @@ public interface RemoteFiles extends RemoteNames {
     return List.of();
   }
 
-  /** What an object counts under a quota, without anything below it. */
+  /** The quota usage of an object, excluding its children. */
   default TreeReply.Totals charge(Attr object) throws AshlarException {
     throw unsupported("count files");
   }

@@ -29,7 +29,7 @@ final class CopyForecast {
   interface Source {
     boolean isDirectory();
 
-    /** What its copy counts, without anything below it. Unless exact, that may be too much. */
+    /** The quota usage of the copy, excluding children. Only an upper bound unless exact. */
     Totals charge(boolean exact) throws IOException;
 
     /** The totals below a directory, if they are known without a walk. */
@@ -53,7 +53,7 @@ final class CopyForecast {
   private final RemoteFiles files;
   private final boolean replace;
 
-  /** If not, all counts as new under every quota, which needs no request for each file. */
+  /** If false, every source counts as new under every quota, which avoids a lookup per file. */
   private final boolean exact;
 
   private final List<TreeReply.Quota> top;
@@ -131,7 +131,7 @@ final class CopyForecast {
   }
 
   /**
-   * @param name that of its copy in a directory; empty for the content of a directory
+   * @param name the name of the copy; empty to copy only the contents of a directory
    */
   void add(Source source, String name, Destination to) throws IOException {
     if (name.isEmpty() && to.directory() != null) {

@@ -155,7 +155,7 @@ public final class Put {
     return name == null || name.toString().equals(".") || name.toString().equals("..");
   }
 
-  /** Those of an operand. Fails unless it can be copied. */
+  /** Reads the attributes of a source operand, and fails if it cannot be copied. */
   private static BasicFileAttributes attributes(String typed, boolean recursive)
       throws IOException {
     Path source = LocalPaths.of(typed);

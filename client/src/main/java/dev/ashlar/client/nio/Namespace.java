@@ -111,7 +111,7 @@ final class Namespace {
                 .rename(from.parent(), from.name(), to.parent(), to.name(), noReplace, exchange));
   }
 
-  /** A rename cannot do this. The target is deleted last, so that a refusal does not lose it. */
+  /** Replaces a target of another type. It is deleted last, so that a failure preserves it. */
   private static void replaceOtherType(ClusterPath source, ClusterPath target) throws IOException {
     rename(source, target, false, true);
     try {
@@ -178,7 +178,7 @@ final class Namespace {
     }
   }
 
-  /** For a target that cannot be replaced in one step, and must outlast a copy that fails. */
+  /** Copies to a temporary name first, so that a failed copy preserves the target. */
   private static void copyAndMove(ClusterPath source, ClusterPath target, List<CopyOption> options)
       throws IOException {
     ClusterPath temporary = (ClusterPath) target.resolveSibling(".ashlar-" + UUID.randomUUID());

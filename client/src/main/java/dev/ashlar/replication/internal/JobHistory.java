@@ -79,7 +79,7 @@ final class JobHistory {
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
     } else if (base != null && base.name().startsWith(prefix(from.id())) && !rounds.isEmpty()) {
-      // It could not store its settings, or has lost them.
+      // The reverse job could not store its settings, or has lost them.
       reverse =
           new Job(
               from.id(), JobSettings.initial(source.named(prefix(from.id())), source.canProtect()));
@@ -199,7 +199,7 @@ final class JobHistory {
               + prefix(formerId)
               + "* stay until you remove them");
     }
-    // The bases of the reverse, and snapshots of other jobs with which the copy was seeded.
+    // Remove the reverse job's bases, and other jobs' snapshots that seeded the copy.
     var _ =
         copy.remove(
             copy.where(point ->
@@ -212,8 +212,8 @@ final class JobHistory {
   }
 
   /**
-   * The history of a job that its settings no longer keep. A scheduled snapshot stays at least as
-   * long as the other side has it.
+   * Returns the snapshots that a job's settings no longer keep. A scheduled snapshot stays at least
+   * as long as the other side has it.
    *
    * @param later the number of rounds on the other side that continue this history
    */

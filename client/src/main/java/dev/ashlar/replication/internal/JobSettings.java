@@ -28,7 +28,7 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
   /** Today and seven whole days. */
   public static final Retention DEFAULT_RETAIN = Retention.parse("24h,8d");
 
-  /** The snapshots of a directory, less those that a transfer needs. */
+  /** The limit on a directory's snapshots, minus those that a transfer needs. */
   static final int MAX_SNAPSHOTS = 1_020;
 
   private static final int MAX_LOCKED = 400;
@@ -59,7 +59,7 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
         : last(keep);
   }
 
-  /** A scheduled snapshot that arrives late counts by its name, which cannot make it newer. */
+  /** A snapshot's time for retention: its arrival, or the time in its scheduled name if earlier. */
   private static Instant time(Point point) {
     Instant arrived = Instant.EPOCH.plusNanos(point.createdNs());
     return ScheduledNames.matches(point.name())

@@ -16,7 +16,7 @@ import java.util.Optional;
 public final class QuotaLimits {
   private QuotaLimits() {}
 
-  /** What an object counts, without anything below it. */
+  /** The quota usage of an object, excluding its children. */
   public static Totals charge(AshlarFileSystem fs, Attr object) throws AshlarException {
     boolean hasData = object.type() == FileType.FILE && object.size() > 0;
     return new Totals(0, hasData ? fs.allocatedBytes(object.inode()) : 0, 0, 1);
@@ -25,7 +25,7 @@ public final class QuotaLimits {
   /**
    * Fails with NO_SPACE if an amount grows a tree beyond its quota.
    *
-   * @param usedBytes those that count before
+   * @param usedBytes the usage before the addition
    */
   public static void requireRoom(TreeReply.Quota quota, long usedBytes, Totals added)
       throws AshlarException {

@@ -311,7 +311,7 @@ public record ReplicationJob(
     List<Point> scheduled = copy.heldBy(JobNote.HISTORY);
     copy.release(JobNote.HISTORY);
     copy.release(JobNote.COPY);
-    // These may hold the only copy of what others wrote, so only the user removes them.
+    // Safety snapshots may hold the only copy of some writes, so only the user removes them.
     copy.named("before-")
         .forEach(point ->
             notices.accept(

@@ -1,4 +1,4 @@
-/** What directories, volumes and commands share about replication. Not an API. */
+/** Replication code that directories, volumes and commands share. Not public API. */
 @NullMarked
 package dev.ashlar.replication.internal;
 

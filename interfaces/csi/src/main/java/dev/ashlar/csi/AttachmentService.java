@@ -38,7 +38,7 @@ record AttachmentService(Cluster cluster) {
     return ControllerPublishResponse.newBuilder().putPublishContext(NODE, node).build();
   }
 
-  /** Always fences the node, because one that is cut off looks like one that has let go. */
+  /** Always fences the node, because a partitioned node looks like one that has detached. */
   private Empty detach(ControllerUnpublishRequest request) throws IOException {
     Id id = Id.ofVolume(request.getVolumeId()).orElse(null);
     Optional<String> holder =

@@ -32,7 +32,7 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
         : mounter.ashlar("volume", "map", id.name());
   }
 
-  /** Whether the mapping's processes are gone, or serve a volume that has changed since. */
+  /** Whether mapping failed because an earlier mapping is dead, or its volume has changed. */
   static boolean isStale(IOException failureOfMap) {
     return STALE.matcher(String.valueOf(failureOfMap.getMessage())).find();
   }
@@ -121,7 +121,7 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
     }
   }
 
-  /** The volume is thin, so there is nothing to discard. */
+  /** Runs mkfs without discarding, which a new thin volume does not need. */
   private void format(Id id, String device, String type) throws IOException, InterruptedException {
     if (!cluster.formatting().putIfAbsent(id.toString(), type).equals(type)) {
       cluster.formatting().remove(id.toString());
@@ -152,7 +152,7 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
         .anyMatch(line -> new BigInteger(line.substring(7).strip(), 16).testBit(CAP_SYS_RESOURCE));
   }
 
-  /** Unlike growing a mounted one, this has no journal. */
+  /** Checks and grows an unmounted ext4. Unlike online growth, this is not journaled. */
   private static void growUnmountedExt4(String device) throws IOException, InterruptedException {
     if (hasRoomForExt4(device)) {
       RunResponse check = Programs.run(List.of("e2fsck", "-f", "-p", device));

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * What the driver keeps in a cluster. It has no other state.
+ * The driver's tables in a cluster, which are its only state.
  *
  * @param volumes by the key of a name: the id, the policy and the source, separated by spaces
  * @param snapshots by the key of a name: the id and the size
@@ -68,7 +68,7 @@ record Cluster(
     }
   }
 
-  /** For the volumes whose last snapshot was removed outside of the driver. */
+  /** Removes the deleted volumes whose last snapshot was removed outside of the driver. */
   void collectAll() throws IOException {
     for (List<String> keys = deleted.keys("", PAGE);
         !keys.isEmpty();

@@ -76,7 +76,7 @@ record Id(Kind kind, String name, String snapshot) {
     return at("");
   }
 
-  /** As the commands for volumes take it. */
+  /** Returns the name in the form that the volume commands take. */
   VolumeName volumeName() {
     return new VolumeName(name, snapshot);
   }

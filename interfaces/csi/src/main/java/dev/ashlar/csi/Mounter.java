@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Runs the commands that leave processes behind. Volumes fail when those end, so in a container
- * this is left to a {@link #remote} process that is not restarted with the plugin.
+ * Runs the commands that start background processes. Volumes fail when those processes end, so in a
+ * container the commands run in a {@link #remote} process that is not restarted with the plugin.
  */
 @FunctionalInterface
 interface Mounter {

@@ -36,7 +36,7 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
         NodeService::stats);
   }
 
-  /** Differs from the controller's, which must be able to fence a node whose call hangs. */
+  /** The key that serializes calls: per node, so that a hung node cannot block its fencing. */
   private String subject(String volumeId) {
     return volumeId + " on " + node;
   }
@@ -110,7 +110,7 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     }
   }
 
-  /** Fails until the pods that still have the failed device are gone. */
+  /** Maps a volume, replacing a stale mapping. Fails while pods still use the failed device. */
   private String mapAnewIfStale(Id id, boolean readOnly, boolean attached, Path staging)
       throws IOException, InterruptedException {
     try {
@@ -153,7 +153,7 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
         .startsWith("ro");
   }
 
-  /** Needs no cluster, so that a node can let go during an outage. */
+  /** Needs no cluster, so that a node can release a volume during an outage. */
   private Empty unstage(PathRequest request) throws IOException, InterruptedException {
     Path staging = path("the staging path", request.getPath());
     Id id =
@@ -206,7 +206,7 @@ record NodeService(Cluster cluster, String node, Mounter mounter) {
     return DONE;
   }
 
-  /** A read-only bind mount takes two steps, and must never be seen after the first. */
+  /** Bind-mounts. A read-only mount is prepared elsewhere, so the target is never writable. */
   private static void bind(Path source, Path target, boolean readOnly)
       throws IOException, InterruptedException {
     Path first = readOnly ? draftOf(target) : target;

@@ -51,7 +51,7 @@ record SnapshotService(Cluster cluster) {
     return SnapshotResponse.newBuilder().setSnapshot(snapshot).build();
   }
 
-  /** Also for one that was taken outside of Kubernetes. */
+  /** Describes a snapshot, even one that was taken outside of Kubernetes. */
   Optional<Snapshot> describe(Id id) throws IOException {
     Instant created = cluster.storage(id).snapshots(id.volume()).get(id.snapshot());
     if (created == null) {

@@ -33,7 +33,7 @@ record VolumeService(Cluster cluster) {
   /** Stands for an absent field of a record. */
   private static final String NONE = "-";
 
-  /** Starts the name of the snapshot through which a volume is cloned. No key starts so. */
+  /** The name prefix of the temporary snapshot for a clone. No key has this prefix. */
   private static final String FOR_CLONE = "_for-";
 
   void register(RpcServer server) {

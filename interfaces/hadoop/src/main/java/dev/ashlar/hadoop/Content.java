@@ -24,7 +24,7 @@ import org.apache.hadoop.io.MultipleIOException;
 
 /** Changes the content of files, with one writer for each. Thread-safe. */
 final class Content implements Closeable {
-  /** Others may be creating the same file. */
+  /** The attempts to create a file while other clients are creating it too. */
   private static final int MAX_ATTEMPTS = 20;
 
   private static final Duration LEASE_WAIT = Duration.ofSeconds(2);
@@ -32,7 +32,7 @@ final class Content implements Closeable {
   private final AshlarFileSystem fs;
   private final Names names;
 
-  /** The masters keep only other clients away from a file that is being written. */
+  /** The inodes that this client is writing. Leases exclude only other clients. */
   private final Set<Long> writing = ConcurrentHashMap.newKeySet();
 
   private final Map<Long, ClusterOutputStream> streams = new ConcurrentHashMap<>();

@@ -119,7 +119,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     this.forFileContext = forFileContext;
   }
 
-  /** Programs create many a FileContext and cannot close one, so these share their clients. */
+  /** Returns an instance with a shared client, because a FileContext cannot be closed. */
   static HadoopFileSystem forFileContext() {
     return new HadoopFileSystem(true);
   }
@@ -371,7 +371,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     return RemoteIterators.toList(listStatusIterator(path)).toArray(FileStatus[]::new);
   }
 
-  /** Takes one request where the masters have the totals of the tree. */
+  /** Takes a single request if the masters keep the totals of the tree. */
   @Override
   public ContentSummary getContentSummary(Path path) throws IOException {
     return read(

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  * live there, and a lookup under a new name renews the attributes but keeps the ACL. Thread-safe.
  */
 final class AclExpiry {
-  /** The library may report the absence of an ACL for 400 ms. The sum is {@link Inodes#TTL}. */
+  /** Delays by 100 ms. With the library's 400 ms of caching, that adds up to {@link Inodes#TTL}. */
   private static final Executor EXPIRY =
       CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
 

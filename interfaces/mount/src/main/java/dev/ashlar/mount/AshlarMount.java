@@ -36,7 +36,7 @@ public final class AshlarMount implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(AshlarMount.class);
   private static final int READERS = 16;
 
-  /** With the lease term and the delay of renewals, a stall of 15 minutes is always within it. */
+  /** The grace period. Added to the lease term, it always covers a stall of 15 minutes. */
   private static final Duration GRACE = Duration.ofMinutes(15);
 
   private static final int READ_AHEAD_KIB = 4096;
@@ -157,7 +157,7 @@ public final class AshlarMount implements Closeable {
                 + " are not durable, and the mount's log says why. If it reports them as lost, they are gone, and the next umount succeeds. Otherwise wait for the cluster, or add --force",
             e);
       }
-      // Its process has died, belongs to another user, or is too old to queue anything.
+      // The mount's process has died, belongs to another user, or predates write-back.
     }
   }
 

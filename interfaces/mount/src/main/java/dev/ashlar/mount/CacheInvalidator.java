@@ -50,7 +50,7 @@ record CacheInvalidator(
     }
   }
 
-  /** Also for files without a handle: an open may be in progress. */
+  /** Invalidates a file even if it has no handle, because an open may be in progress. */
   private void invalidate(long inode) {
     handles.attributesChanged();
     kernel.invalidatePages(inodes.node(inode), 0);

@@ -65,7 +65,7 @@ final class ListedNames implements Closeable {
         : FileNames.fromBytes(read(start + 1, length));
   }
 
-  /** Positions need not outlast rewinddir(3). They do while they fit in memory. */
+  /** Drops the names if they have spilled to a file. Positions need not survive rewinddir(3). */
   void rewind() throws IOException {
     if (file != null) {
       close();

@@ -96,7 +96,7 @@ record MountAttributes(
         () -> posix.setattr(inode, all), () -> setRemoved(all.toCommand(inode)));
   }
 
-  /** A call for a regular file has come by a name, and is repeated for the file that has it now. */
+  /** Changes a removed inode. For a regular file, ESTALE makes the kernel repeat the lookup. */
   private Attr setRemoved(Command.SetAttr change) {
     Attr last = inodes.last().ofRemoved(change.inode());
     if (NodeType.of(last) == NodeType.FILE) {
@@ -119,7 +119,7 @@ record MountAttributes(
     return caller.uid() == 0 || caller.isMember(attr.gid());
   }
 
-  /** umount(8) calls this first, and FUSE has no other request that an unmount waits for. */
+  /** Also flushes: umount(8) calls statfs first, and waits for no other FUSE request. */
   @Override
   public Capacity statfs(long node) throws IOException {
     posix.flush();
@@ -141,7 +141,7 @@ record MountAttributes(
         ErrorCode.PERMISSION);
   }
 
-  /** A quota shows as the size, unless less is free than it leaves. */
+  /** Reports a quota as the capacity, reduced if the cluster has less free space. */
   private static Capacity limited(Capacity all, TreeReply.Quota quota) {
     Capacity capacity = all;
     if (quota.maxBytes() > 0) {

@@ -71,7 +71,7 @@ record MountXattrs(
     return value;
   }
 
-  /** A call for a regular file that is not open has come by a name, and is retried. */
+  /** Answers for a removed inode. ESTALE makes the kernel retry for an unopened regular file. */
   private <T extends @Nullable Object> T ofRemoved(long node, T none) {
     long inode = inodes.inode(node);
     if (handles.count(inode) == 0 && inodes.last().isRegularFile(inode)) {

@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a call from losing its file twice. Thread-safe.
+ * Prevents a retried system call from failing with ESTALE again. Thread-safe.
  *
  * <p>Another client can replace a file between the lookup and the request that uses it. The mount
  * then answers ESTALE, and the kernel retries the call, but only once. So the lookups of the retry
@@ -68,7 +68,7 @@ final class RetriedCalls {
     }
   }
 
-  /** Returns false if the inode is already gone. */
+  /** Keeps a file or link target available briefly. Returns false if the inode is already gone. */
   private boolean keep(Attr attr) {
     try {
       if (attr.type() == FileType.SYMLINK) {

@@ -22,7 +22,7 @@ record Acls(Storage storage) {
                 .add("Permission", "FULL_CONTROL"));
   }
 
-  /** {@link Routes} has checked the header. */
+  /** PutObjectAcl and PutBucketAcl. {@link Routes} has checked the value of x-amz-acl. */
   void put(Call call) throws IOException {
     requireTarget(call.request());
     if (call.request().header("x-amz-acl") == null

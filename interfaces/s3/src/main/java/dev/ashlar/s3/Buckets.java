@@ -52,7 +52,7 @@ record Buckets(Storage storage) {
                     found.size() > limit ? Listings.toToken(found.get(limit - 1).name()) : null));
   }
 
-  /** At least {@code wanted}, if there are so many. */
+  /** Lists the buckets after {@code start}, until it has {@code wanted} or none is left. */
   private List<MasterReply.Entry> buckets(String start, int wanted, Predicate<String> filter)
       throws AshlarException {
     List<MasterReply.Entry> found = new ArrayList<>();
@@ -119,7 +119,7 @@ record Buckets(Storage storage) {
     call.response().send(new XmlWriter(root));
   }
 
-  /** Empty directories go with the bucket, because a listing of its keys does not show them. */
+  /** DeleteBucket. Also removes empty directories, because object listings do not show them. */
   void delete(Call call) throws IOException {
     String name = call.request().bucket();
     long bucket = storage.bucket(name);
@@ -142,7 +142,7 @@ record Buckets(Storage storage) {
     call.response().send(204);
   }
 
-  /** A key cannot set a quota, a policy or a schedule, so it cannot delete one with its bucket. */
+  /** Whether a bucket has a quota, a policy or a schedule, which access keys may not delete. */
   private boolean isConfigured(Attr directory) throws IOException {
     AshlarFileSystem fs = storage.fs();
     return !directory.policy().isEmpty()

@@ -12,7 +12,7 @@ import java.net.SocketTimeoutException;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** A request whose sender is known, and its response. */
+/** An authenticated request and its response. */
 final class Call implements AutoCloseable {
   /** The one account that all keys belong to. */
   static final String OWNER = "ashlar";
@@ -27,8 +27,8 @@ final class Call implements AutoCloseable {
    * The slots of a gateway.
    *
    * @param responses for large XML documents that are sent
-   * @param requests for those that are received, which a client can delay
-   * @param streams for transfers with large buffers. Others go on with small ones
+   * @param requests for large XML documents that are received, which a client can delay
+   * @param streams for transfers with large buffers. Without a slot, they use small ones
    */
   record Memory(Slots responses, Slots requests, Slots streams) {}
 

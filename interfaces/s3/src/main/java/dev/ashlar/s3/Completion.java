@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 record Completion(Storage storage) {
   private static final Logger LOG = LoggerFactory.getLogger(Completion.class);
 
-  /** For all but the last part, as in S3. */
+  /** The minimum size of every part but the last, as in S3. */
   private static final long MIN_PART_BYTES = 5 << 20;
 
   void complete(Call call) throws IOException {
@@ -78,7 +78,7 @@ record Completion(Storage storage) {
     return listed;
   }
 
-  /** If a part was deleted or replaced meanwhile, the second attempt finds out why. */
+  /** Retries once if a part was deleted or replaced meanwhile, to report the precise error. */
   private Digest assembleOrExplain(Request request, NavigableMap<Integer, XmlElement> listed)
       throws IOException {
     return Calls.recover(
@@ -136,7 +136,7 @@ record Completion(Storage storage) {
     return part;
   }
 
-  /** The MD5 of the parts' own, and their number. Empty if one is malformed. */
+  /** The multipart ETag: the MD5 of the parts' MD5s, and their count. Empty if one is malformed. */
   private static String etag(Collection<XmlElement> parts) throws S3Exception {
     MessageDigest md5 = Algorithm.digest("MD5");
     for (XmlElement part : parts) {
@@ -177,7 +177,7 @@ record Completion(Storage storage) {
     return whole;
   }
 
-  /** The object is complete even if this fails. */
+  /** Discards the upload. A failure is harmless, because the object is complete. */
   private void discard(Request request) {
     Uploads uploads = new Uploads(storage);
     try {

@@ -58,7 +58,7 @@ record Copies(Storage storage) {
           source.size() == 0 ? List.of() : List.of(FileRange.whole(source.attr()));
       Digest digest = source.digest();
       if (algorithm == null) {
-        // The copy keeps the parts, but is not the result of their upload.
+        // The copy keeps the part layout, but not the id of the source's upload.
         digest =
             new Digest(digest.etag(), digest.checksum(), digest.upload().isEmpty() ? "" : "copy");
         options = Part.addTo(options, Part.of(source));

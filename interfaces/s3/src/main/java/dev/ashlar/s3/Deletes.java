@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /** DeleteObject and DeleteObjects. */
 record Deletes(Storage storage) {
-  /** What an object must have to be deleted; null for anything. */
+  /** The preconditions of a delete. A null field matches any object. */
   private record Expected(@Nullable String etag, @Nullable String size, @Nullable String modified) {
     boolean isAnything() {
       return etag == null && size == null && modified == null;

@@ -34,7 +34,7 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
     return new Digest(data.md5(), data.checksum(), "");
   }
 
-  /** The stored digest, or one that the version of the file determines. */
+  /** The stored digest, or else one derived from the version of the file. */
   static Digest of(ObjectReply.Node node) {
     Attr attr = node.attr();
     Map<String, String> fields = Xattrs.read(node, Xattrs.DIGEST);
@@ -59,7 +59,7 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
     return null;
   }
 
-  /** Looks like an MD5, and identifies a version of a file, or a range of it. */
+  /** Returns an MD5-like ETag that identifies a version of a file, or a range of it. */
   static String identify(Attr file, String range) {
     String identity = file.inode() + " " + file.version() + " " + file.modifiedNs() + " " + range;
     return HexFormat.of().formatHex(Algorithm.digest("MD5").digest(identity.getBytes(UTF_8)));

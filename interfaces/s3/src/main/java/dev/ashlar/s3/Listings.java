@@ -29,7 +29,7 @@ record Listings(Storage storage) {
     Request request = call.request();
     UnaryOperator<String> encode = encoding(request);
     Page page = fetch(call, request.parameter("marker"));
-    // Clients do not decode the prefix in this version.
+    // Clients do not URL-decode the prefix in version 1 of ListObjects.
     XmlWriter xml =
         head("ListBucketResult", request, page)
             .addDisplayed("Prefix", request.parameter("prefix"))
@@ -131,7 +131,7 @@ record Listings(Storage storage) {
     call.response().send(xml);
   }
 
-  /** How the client wants keys to be written. */
+  /** Returns the encoding of keys that the client has requested. */
   static UnaryOperator<String> encoding(Request request) throws S3Exception {
     return switch (request.parameter("encoding-type")) {
       case "" -> UnaryOperator.identity();

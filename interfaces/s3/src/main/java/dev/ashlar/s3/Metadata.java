@@ -66,7 +66,7 @@ record Metadata(Map<String, String> headers, Map<String, String> tags) {
         .strip();
   }
 
-  /** Leaves out what no PUT could have stored. */
+  /** Reads the stored metadata, ignoring entries that no PUT could have written. */
   static Metadata of(ObjectReply.Node node) {
     Map<String, String> headers = Xattrs.read(node, Xattrs.METADATA);
     headers.entrySet().removeIf(header -> !isValid(header.getKey(), header.getValue()));

@@ -169,7 +169,7 @@ record Multipart(Storage storage) {
     call.response().send(xml);
   }
 
-  /** A common prefix has no id. */
+  /** Returns the first uploads after the marker. A common prefix is an entry without an id. */
   private NavigableSet<Uploads.Summary> firstUploads(Request request, int limit)
       throws IOException {
     String prefix = request.parameter("prefix");

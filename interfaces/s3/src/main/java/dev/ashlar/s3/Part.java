@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A part of a completed upload. */
 record Part(long offset, long size, @Nullable Checksum checksum) {
-  /** Enough for 5 GiB, and 10,000 of them fit into an extended attribute. */
+  /** Bytes per encoded part size: enough for 5 GiB, and 10,000 fit into an extended attribute. */
   private static final int SIZE_BYTES = 5;
 
   /** The parts of an object; none unless it is the unchanged result of a multipart upload. */

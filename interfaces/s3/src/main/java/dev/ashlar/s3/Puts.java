@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** PutObject. */
 record Puts(Storage storage) {
-  /** For one request, as in S3. */
+  /** The largest upload in one request, as in S3. */
   static final long MAX_BYTES = 5L << 30;
 
   private static final int READ_AHEAD = 1 << 20;

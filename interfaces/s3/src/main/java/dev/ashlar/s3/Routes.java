@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
 final class Routes {
-  /** The parameters that select an operation, or one that is missing here. */
+  /** The query parameters that select an operation, including unimplemented ones. */
   private static final Set<String> SUBRESOURCES =
       Set.of(
           "acl",
@@ -46,7 +46,7 @@ final class Routes {
           "x-amz-rename-",
           "x-amz-meta-snowball-");
 
-  /** Headers with values that ask for what the gateway does anyway. */
+  /** The accepted values of these headers, which all request the gateway's default behavior. */
   private static final Map<String, Set<String>> SUPPORTED_VALUES =
       Map.of(
           "x-amz-acl", Set.of("", "private", "bucket-owner-full-control"),
@@ -54,7 +54,7 @@ final class Routes {
           "x-amz-bucket-object-lock-enabled", Set.of("false"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
 
-  /** Parameters of the SDKs. Browsers also add any to a URL, so reading an object allows all. */
+  /** Ignored parameters that SDKs send. Object reads ignore all unknown ones, for browsers. */
   private static final Set<String> IGNORED = Set.of("x-id", "versionId");
 
   @FunctionalInterface

@@ -36,7 +36,7 @@ public final class S3Gateway implements AutoCloseable {
   private final ScheduledExecutorService sweeper;
 
   /**
-   * @param domain below which host names are those of buckets; empty for none
+   * @param domain the base domain of virtual-hosted buckets; empty for none
    * @param tls null for plain HTTP
    * @param uploadExpiry how long a multipart upload stays without a new part
    */

@@ -63,7 +63,7 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
         fs.setxattr(inode, name, value, false, false);
       }
     } catch (AshlarException e) {
-      // A deletion that came between counts as the later change.
+      // A concurrent delete is treated as if it came after this change.
       if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(inode)) {
         throw e;
       }

@@ -38,7 +38,7 @@ record Uploads(Storage storage) {
   private static final Logger LOG = LoggerFactory.getLogger(Uploads.class);
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  /** The time of the start, and a random number. */
+  /** An upload id: the start time, followed by a random number. */
   private static final Pattern ID = Pattern.compile("[0-7][0-9a-f]{31}");
 
   /** As a delimiter, it lists each upload as an object and all its parts as one prefix. */
@@ -47,7 +47,7 @@ record Uploads(Storage storage) {
   /**
    * @param area the inode of the hidden bucket
    * @param prefix the upload's key in it
-   * @param policy that of the object, which the parts get too
+   * @param policy the policy of the object and its parts
    */
   record Upload(
       long area,
@@ -102,7 +102,7 @@ record Uploads(Storage storage) {
     return id;
   }
 
-  /** 0 before the first upload. */
+  /** Returns the inode of the hidden bucket, or 0 before the first upload. */
   private long area() throws AshlarException {
     return storage.objects().find(BUCKET, "", List.of()).bucket();
   }
@@ -136,7 +136,7 @@ record Uploads(Storage storage) {
         "The upload does not exist: it was completed or aborted, or has expired");
   }
 
-  /** For the failure of writing a part. */
+  /** Translates a failure to write a part: NOT_FOUND means that the upload has ended. */
   static IOException explain(AshlarException e) {
     return e.code() == ErrorCode.NOT_FOUND ? missing() : e;
   }
@@ -192,7 +192,7 @@ record Uploads(Storage storage) {
     } while (page.size() == Listings.MAX_KEYS);
   }
 
-  /** For a bucket that is gone. What a failure leaves will expire. */
+  /** Discards the uploads of a deleted bucket. Any that a failure leaves behind will expire. */
   void discardAll(long bucket) {
     try {
       var _ = discardIdle(bucket + "/", Instant.MAX);
@@ -230,7 +230,7 @@ record Uploads(Storage storage) {
     return failures;
   }
 
-  /** One upload that cannot be removed must not keep the later ones. An outage ends the sweep. */
+  /** Records a failure, so that the sweep continues with the next upload. Throws on an outage. */
   private void tryDiscard(long area, String prefix, Map<String, Exception> failures)
       throws AshlarException {
     try {

@@ -48,7 +48,7 @@ final class Attacher {
     world = catalog.world;
   }
 
-  /** For a gateway, which takes the leases of its dead predecessor without waiting for them. */
+  /** Returns an attacher for a gateway, which breaks the leases of its dead predecessor at once. */
   Attacher at(GatewayEndpoint listening) {
     return new Attacher(catalog, process, ioTimeout, listening);
   }
@@ -91,7 +91,7 @@ final class Attacher {
     return takeOverLog(name);
   }
 
-  /** The same for any log, such as that of a snapshot that is being received. */
+  /** Like {@link #takeOver}, for any log, such as that of a snapshot that is being received. */
   LeasedLog takeOverLog(VolumeName name) throws AshlarException {
     return await(name, TAKEOVER_WAIT, () -> tryLease(name));
   }
@@ -112,11 +112,11 @@ final class Attacher {
   /** Takes the lease of a volume unless another writer holds it. */
   Optional<LeasedLog> tryLease(VolumeName name) throws AshlarException {
     long inode = catalog.get(name).inode();
-    // A rollback may be faster.
+    // A concurrent rollback may have replaced the log.
     return Calls.orElse(() -> tryLease(name, inode), Optional.empty(), ErrorCode.NOT_FOUND);
   }
 
-  /** The same for one log, which fails with NOT_FOUND once it has been removed or replaced. */
+  /** Tries to lease one log. Fails with NOT_FOUND if the log was removed or replaced. */
   Optional<LeasedLog> tryLease(VolumeName name, long inode) throws AshlarException {
     if (fs.leaseHolder(inode).isPresent()) {
       WriterToken holder = LeasedLog.storedToken(catalog, inode);
@@ -127,7 +127,7 @@ final class Attacher {
         return Optional.empty();
       }
     }
-    // Another writer may be faster.
+    // Another writer may take the lease first.
     return Optional.ofNullable(Calls.orNull(() -> leaseNew(name, inode), ErrorCode.LEASE_LOST));
   }
 

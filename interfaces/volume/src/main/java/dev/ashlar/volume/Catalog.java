@@ -189,7 +189,7 @@ final class Catalog {
     return Math.max(frozenLogBytes(inode), shared > 0 ? shared : originLogBytes(inode));
   }
 
-  /** How much of a log the newest snapshot of a directory above it has. */
+  /** The length of a log in the newest snapshot of a directory above it. */
   long frozenLogBytes(long inode) throws AshlarException {
     return fs.snapshots().newestFrozen(inode).map(Attr::size).orElse(0L);
   }

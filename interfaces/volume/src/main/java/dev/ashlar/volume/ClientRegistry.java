@@ -18,7 +18,7 @@ import java.util.Optional;
  * ClientRegistration} writes both.
  */
 record ClientRegistry(Catalog catalog) {
-  /** Locks from here on are of gateways whose read-only credentials cannot set attributes. */
+  /** The first lock offset for gateways whose read-only credentials cannot set attributes. */
   static final long ANONYMOUS = 1L << 60;
 
   static final long READ_ONLY = 1L << 61;
@@ -72,7 +72,7 @@ record ClientRegistry(Catalog catalog) {
     return found;
   }
 
-  /** A test reports one lock of a range, so the rest is searched on both sides of it. */
+  /** Finds the locks in a range. A test reports only one, so it recurses on both sides of it. */
   private static void search(
       PosixFileSystem posix, LockOwner owner, long start, long end, List<LockConflict> found)
       throws AshlarException {

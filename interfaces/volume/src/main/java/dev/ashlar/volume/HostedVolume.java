@@ -127,7 +127,7 @@ final class HostedVolume {
     }
   }
 
-  /** A writer defragments the volume itself. */
+  /** Requests background defragmentation, unless a writer holds the lease and does it itself. */
   private void requestDefragmentation(SharedVolume shared) {
     if (mode == Mode.WRITABLE && !isRevoked() && !shared.holdsLease() && !fragmented.isEmpty()) {
       host.defragmenter.request(name, inode, fragmented);

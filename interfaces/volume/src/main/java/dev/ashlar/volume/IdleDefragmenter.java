@@ -35,7 +35,7 @@ final class IdleDefragmenter {
    */
   private static final Duration SLICE = Duration.ofSeconds(2);
 
-  /** Cleaning comes first, and never ends in a volume that has unreadable segments. */
+  /** Bounds a job. Cleaning precedes defragmenting, and never ends if segments are unreadable. */
   private static final int MAX_SLICES_WITHOUT_PROGRESS = 10;
 
   private static final long STOP_TIMEOUT_MS = 10_000;

@@ -31,7 +31,7 @@ record Inspector(Catalog catalog) {
           ErrorCode.IS_DIRECTORY,
           ErrorCode.UNSUPPORTED_VERSION);
 
-  /** A volume stays listed with its protected snapshots, whatever was done to its own file. */
+  /** Describes a volume. One with protected snapshots is listed even if its log is destroyed. */
   VolumeInfo info(VolumeName name, boolean withSavings) throws AshlarException {
     try {
       return read(name, withSavings);

@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
 final class KnownLosses {
   private static final long WINDOW_BYTES = 32 << 20;
 
-  /** Disks may come back. */
+  /** How long a known loss is cached, because disks may come back. */
   private static final long LIFETIME_NS = 5_000_000_000L;
 
   private final AshlarFileSystem fs;
@@ -82,8 +82,8 @@ final class KnownLosses {
   }
 
   /**
-   * Readers are also sent to disks that only might have a missing block. Once that has proved
-   * futile, the masters' own record decides.
+   * Returns a chunk's recorded locations once a read of it has failed. Normal locations also
+   * include disks that only might have a missing block.
    */
   private ExtentReply.Chunk withoutGuesses(ExtentReply.Chunk chunk) {
     try {

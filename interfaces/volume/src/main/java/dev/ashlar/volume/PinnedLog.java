@@ -30,14 +30,14 @@ final class PinnedLog implements LogSource, AutoCloseable {
     return reader;
   }
 
-  /** Saves the seconds that a read would take to fail if the last {@link Footer} is lost. */
+  /** Marks the log as damaged if its last {@link Footer} is lost, so that reads fail fast. */
   void checkEnd() throws AshlarException {
     if (size() > 0 && losses.overlap(size() - 1, size())) {
       damaged = true;
     }
   }
 
-  /** Saves the seconds that the first read of a chunk would take to fail. */
+  /** Records a lost chunk, so that its first read fails at once instead of after seconds. */
   void noteLost(long chunk) {
     damaged = true;
     losses.noteLost(chunk);

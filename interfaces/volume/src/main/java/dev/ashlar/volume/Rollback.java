@@ -57,7 +57,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
     }
   }
 
-  /** Ignores lengths that would leave the new log less than half of the largest file to grow. */
+  /** The length of the longest log of a volume, ignoring any over half the maximum file size. */
   private long longestLog(VolumeName name, long liveBytes, Policy policy) throws AshlarException {
     return LongStream.concat(
             LongStream.of(liveBytes),

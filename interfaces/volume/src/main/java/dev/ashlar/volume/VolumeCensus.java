@@ -24,24 +24,29 @@ import org.jspecify.annotations.Nullable;
  */
 final class VolumeCensus {
 
-  /** Reading an attached volume ends its journal, and an unreadable one takes seconds. */
+  /**
+   * The minimum interval between reads of an attached or unreadable volume. A read forces a journal
+   * commit, or takes seconds to fail.
+   */
   private static final long REREAD_NS = Duration.ofSeconds(30).toNanos();
 
   private static final Duration MAX_UPDATE = Duration.ofSeconds(3);
+  private static final long NEVER_READ = -1;
+  private static final long READ_FAILED = Long.MIN_VALUE;
 
   /** The cached figures of one log. */
   static final class Entry {
     VolumeName name;
     Attr file;
 
-    /** The log of the newest snapshot, or of the origin, is this long. */
+    /** The length of the log prefix that is shared with a snapshot or the clone's origin. */
     long sharedBytes;
 
     long sizeBytes;
     long usedBytes;
     long garbageBytes;
 
-    /** Whether the log ends as a detach leaves it. */
+    /** Whether the log ends with a checkpoint, as after a clean detach. */
     boolean endsWithCheckpoint;
 
     /** When this version was first seen without a lease. */
@@ -51,7 +56,7 @@ final class VolumeCensus {
     @Nullable Exception failure;
 
     private String origin = "";
-    private long readBytes = -1;
+    private long logSizeAtLastRead = NEVER_READ;
     private long nextReadNs;
     private long refreshedNs;
     private boolean unleased;
@@ -65,7 +70,7 @@ final class VolumeCensus {
 
     /** Whether the figures are up to date and the lease was free when they were read. */
     boolean isSettled() {
-      return unleased && readBytes == file.size();
+      return unleased && logSizeAtLastRead == file.size();
     }
   }
 
@@ -108,7 +113,7 @@ final class VolumeCensus {
     }
     entries = present;
     Deadline deadline = new Deadline(catalog.world, MAX_UPDATE);
-    // The longest wait comes first, so that slow logs cannot use up every update.
+    // Refresh the stalest entries first, so that slow logs cannot starve the others.
     long now = catalog.world.nanoTime();
     for (Entry entry :
         entries().stream().sorted(Comparator.comparingLong(e -> e.refreshedNs - now)).toList()) {
@@ -124,7 +129,7 @@ final class VolumeCensus {
               Math.max(entry.sharedBytes, catalog.frozenLogBytes(entry.file.inode()));
         }
       } catch (AshlarException | RuntimeException e) {
-        entry.readBytes = Long.MIN_VALUE;
+        entry.logSizeAtLastRead = READ_FAILED;
         entry.failure = e;
       }
     }
@@ -133,13 +138,13 @@ final class VolumeCensus {
   private void refresh(Entry entry) throws AshlarException {
     long now = catalog.world.nanoTime();
     boolean due = now - entry.nextReadNs >= 0;
-    if (entry.readBytes == Long.MIN_VALUE && !due) {
+    if (entry.logSizeAtLastRead == READ_FAILED && !due) {
       return;
     }
     entry.refreshedNs = now;
     entry.unleased = catalog.fs.leaseHolder(entry.file.inode()).isEmpty();
     entry.unleasedNs = now;
-    if (entry.readBytes != entry.file.size() && (entry.unleased || due)) {
+    if (entry.logSizeAtLastRead != entry.file.size() && (entry.unleased || due)) {
       entry.nextReadNs = now + REREAD_NS;
       read(entry);
       entry.failure = null;
@@ -156,7 +161,7 @@ final class VolumeCensus {
       entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;
       entry.endsWithCheckpoint = last.endsCheckpoint();
       entry.origin = catalog.attribute(entry.file.inode(), Catalog.ORIGIN).orElse("");
-      entry.readBytes = log.size();
+      entry.logSizeAtLastRead = log.size();
     }
   }
 }

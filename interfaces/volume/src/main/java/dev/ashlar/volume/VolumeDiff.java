@@ -51,7 +51,7 @@ public final class VolumeDiff implements AutoCloseable {
             log, VolumeConfig.standard(catalog.world, 0, () -> MEMORY_BYTES, () -> {})));
   }
 
-  /** Clones reuse the positions after their fork. */
+  /** The length of the common log prefix. After it, clones reuse positions for other data. */
   private long commonBytes() throws AshlarException {
     ChangedRanges ranges =
         new ChangedRanges(

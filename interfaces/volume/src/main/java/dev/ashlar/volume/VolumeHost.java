@@ -95,7 +95,7 @@ public final class VolumeHost {
     if (recent == null) {
       return HostedVolume.Mode.WRITABLE;
     }
-    // After another writer, only as many connections count as old clients as were cut off.
+    // After a takeover, treat only as many connections as old clients as were dropped.
     boolean expected = recent.connections.getAndDecrement() > 0;
     return attacher.isDetached(inode) || (expected && recent.volume.wasDetached())
         ? HostedVolume.Mode.DETACHED

@@ -38,10 +38,10 @@ final class VolumeReceiver implements Replica.Receiver {
   /** The lease of the volume, if that exists. */
   private @Nullable LeasedLog old;
 
-  /** The open marker. Null if the snapshot is already there. */
+  /** The marker snapshot, attached for writing. Null if the snapshot was already received. */
   private @Nullable AttachedVolume work;
 
-  /** Has the content that this transfer would replace by force. */
+  /** The safety snapshot with the content that a forced transfer replaces, or null. */
   private @Nullable VolumeName forced;
 
   private long inode;
@@ -145,7 +145,7 @@ final class VolumeReceiver implements Replica.Receiver {
                 + " has not received; send that first, or give --since a snapshot that both sides have"));
   }
 
-  /** A state that some snapshot has is never lost. */
+  /** Fails if the transfer would replace unsaved changes: content that no snapshot has. */
   private void requireUnchanged(
       @Nullable VolumeName base, List<Replica.Point> snapshots, boolean force)
       throws AshlarException {
@@ -269,7 +269,7 @@ final class VolumeReceiver implements Replica.Receiver {
   private void finish(AttachedVolume volume) throws AshlarException {
     save(volume, Long.MAX_VALUE);
     catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
-    // The modification time is a client's, and the change time moves when a gateway serves it.
+    // Record the time: mtime is from a client's clock, and serving the log changes ctime.
     catalog.setAttribute(
         inode, Catalog.RECEIVED_AT, Long.toString(catalog.fs.getattr(inode).changedNs()));
     work = null;

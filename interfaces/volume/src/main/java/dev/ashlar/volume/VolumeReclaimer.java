@@ -181,7 +181,7 @@ public final class VolumeReclaimer {
       volume.setFreeSpace(space);
       volume.setSharedLogBytes(catalog.sharedLogBytes(entry.name, log.inode()));
       Deadline deadline = new Deadline(world, SLICE);
-      // The next slice would start a victim over, so this one must not stop within it.
+      // Finish the current segment even after the deadline, or the next slice would restart it.
       boolean more = true;
       while (more && (!deadline.expired() || volume.isCopying())) {
         more = volume.clean(true);

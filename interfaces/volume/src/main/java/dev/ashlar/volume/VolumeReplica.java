@@ -38,7 +38,7 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   /** Smaller than a record may be, because many reads are under way at once. */
   private static final int PIECE_BYTES = 256 << 10;
 
-  /** The base of a clone may be a snapshot of another volume, which then has its whole name. */
+  /** Parses SNAPSHOT, or VOLUME@SNAPSHOT for the base of a clone in another volume. */
   VolumeName at(String snapshot) {
     int separator = snapshot.indexOf('@');
     return new VolumeName(
@@ -70,7 +70,7 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   }
 
   private Point point(String snapshot, Attr log, long cluster) throws AshlarException {
-    // The slot in a frozen inode number is used again, with another version of the log.
+    // Frozen inode numbers are reused for other versions of the log, so add the size.
     long derived =
         new SplittableRandom(cluster + log.inode()).nextLong()
             + (SnapshotIds.isFrozen(log.inode()) ? log.size() : 0);

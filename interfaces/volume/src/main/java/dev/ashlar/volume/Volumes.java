@@ -234,8 +234,8 @@ public final class Volumes {
   }
 
   /**
-   * Attaching applies the request. Like the cleaner, this changes nothing that a client has read,
-   * so one that has not written yet must not take it for another writer.
+   * Applies a resize request by attaching the volume. If a client is connected, it attaches as the
+   * cleaner, so that the client does not mistake it for another writer.
    */
   private void applyGrowth(VolumeName name, long inode) throws AshlarException {
     Attacher own =

@@ -121,7 +121,7 @@ public final class MetadataCommand extends CompoundCommand {
             CommandOptions.flag("force", "even while files lack blocks")));
   }
 
-  /** Released scripts may pass these to any action. */
+  /** Every action accepts these options, for compatibility with existing scripts. */
   @Override
   protected boolean ignores(String option) {
     return option.equals("yes") || option.equals("force");
@@ -288,7 +288,7 @@ public final class MetadataCommand extends CompoundCommand {
     }
   }
 
-  /** A backup does not name its own blocks, so a purge deletes the one that was recovered. */
+  /** Takes a new backup. The recovered one does not list its own blocks, so a purge deletes it. */
   private static void replaceRecoveredBackup(Invocation in, ClusterAdmin admin) throws IOException {
     RecoveryReply.State state =
         admin.recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);

@@ -11,7 +11,7 @@ import java.util.function.Function;
 public record Setting(String where, String text, Source source) {
   /** How much interpretation the text still needs. */
   public enum Source {
-    /** Usually already expanded by a shell. */
+    /** A command-line flag, which a shell has usually expanded already. */
     FLAG,
     FILE,
     /** In single quotes in a file: taken exactly as written. */

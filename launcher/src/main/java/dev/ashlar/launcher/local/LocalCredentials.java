@@ -28,8 +28,8 @@ public record LocalCredentials(ClusterDirectory directory, ClusterSettings setti
       return;
     }
     // A second CA would not match the credentials that exist.
-    if (!Files.exists(directory.ca())
-        && !Files.exists(directory.credentials(ADMIN).resolveSibling(""))) {
+    Path credentialsRoot = directory.credentials(ADMIN).resolveSibling("");
+    if (!Files.exists(directory.ca()) && !Files.exists(credentialsRoot)) {
       CertificateAuthority.create(directory.ca());
     }
     provide(List.of(ADMIN), IdentityRole.ADMIN);

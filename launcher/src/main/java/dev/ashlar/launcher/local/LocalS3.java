@@ -28,7 +28,7 @@ import org.jspecify.annotations.NullMarked;
 record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
   static final String NAME = "s3";
 
-  /** Below the masters' ports, because those above grow with the number of servers. */
+  /** The gateway's port is below the masters', because the ports above grow with the servers. */
   private static final int PORT_OFFSET = -1;
 
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(512, 32, 512);

@@ -49,7 +49,7 @@ public final class MaintenanceProcess implements AutoCloseable {
 
   private static final int REPORTED_EXITS = 3;
 
-  /** Polls, not time, so that a pause of the master is not blamed on the child. */
+  /** Counted in polls, not time, so that a pause of the master is not blamed on the child. */
   private static final int MAX_SILENT_POLLS = 30;
 
   private static final int POLLS_FOR_START = 90;
@@ -103,7 +103,7 @@ public final class MaintenanceProcess implements AutoCloseable {
     }
   }
 
-  /** Fails a job while this process is young, if several before it have ended. */
+  /** After repeated crashes, reports a failing job until this process has run stably. */
   private static void reportExits(Worker worker, String master, int exits) {
     long stableNs = System.nanoTime() + STABLE.toNanos();
     Job report =

@@ -55,7 +55,7 @@ final class BoundedApplier implements LogApplier {
           decoded instanceof ContentLogCommand.PurgeFiles
               || decoded instanceof ContentLogCommand.Migrate
               || decoded instanceof LogCommand.ComputeDigests;
-      // Cleaning up after a snapshot looks for one directory in all older ones.
+      // Cleanup after a snapshot is deleted searches all older snapshots for one directory.
       boolean cleanup = decoded.equals(new ContentLogCommand.Continue(Continuation.Owner.NONE));
       long limit =
           limit(paged ? Changes.ENTRY_BUDGET : budget, command)

@@ -17,7 +17,7 @@ record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Rand
   private static final long SECOND = 1_000_000_000L;
   private static final Duration TERM = Duration.ofSeconds(100);
 
-  /** Needs a healthy, idle cluster, and leaves the traces of wrong times in its metadata. */
+  /** Needs a healthy, idle cluster. Leaves wrong timestamps in its metadata. */
   void run() {
     SnapshotWorkload snapshots = cluster.snapshots();
     long startNs = scheduler.nowNs();
@@ -56,7 +56,7 @@ record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Rand
     }
   }
 
-  /** Asks instead of deleting, because a deletion that arrives late would end the last check. */
+  /** Queries the lock instead of trying to delete: a delayed delete would upset the final check. */
   private boolean requireLocked(AshlarFileSystem fs, Snapshot snapshot, long endNs)
       throws AshlarException {
     if (!fs.snapshots().protections(snapshot.directory()).containsKey(snapshot.name())

@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 final class ObjectWorkload {
   private static final String ROOT = "/s3";
 
-  /** They nest, block each other, and sort differently as keys and as names. */
+  /** Keys that nest, conflict with each other, and sort differently as keys and as file names. */
   private static final List<String> KEYS =
       List.of("a", "a/", "a-b", "a/b", "a/b/", "a/b-c", "a/b/c", "a/b/d", "c/d/e", "c/f", "g");
 
@@ -56,7 +56,7 @@ final class ObjectWorkload {
     final long inode;
     final NavigableMap<String, byte[]> objects = new TreeMap<>();
 
-    /** The key of a change whose outcome is not known; empty for one of the access key. */
+    /** The object key of a change with an unknown outcome; empty if it changed the access key. */
     @Nullable String changing;
 
     AccessKeys.@Nullable Created accessKey;
@@ -240,7 +240,7 @@ final class ObjectWorkload {
     }
   }
 
-  /** Returns whether a change has happened, which must be just if the model permits it. */
+  /** Tries a change, and returns whether it happened. Checks the outcome against the model. */
   private static boolean attempt(
       Bucket bucket, String key, boolean permitted, Workload.Change change) throws AshlarException {
     bucket.changing = key;

@@ -87,9 +87,7 @@ record Plan(
         seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(subset));
   }
 
-  /**
-   * The other seeds have no snapshots or pins, which would hide chunks that are freed too early.
-   */
+  /** Whether this run has snapshots and pins. Some must not: they hide chunks freed too early. */
   boolean takesSnapshots() {
     return seed % 7 < 5;
   }

@@ -22,7 +22,7 @@ final class Simulation {
   private static final long S = 1_000_000_000L;
   private static final long HEALTHY_WITHIN_NS = TimeUnit.MINUTES.toNanos(30);
 
-  /** The most lost files that the masters name. */
+  /** The maximum number of lost files that the masters list. */
   private static final int NAMED_LOSSES = 100;
 
   private final Plan plan;

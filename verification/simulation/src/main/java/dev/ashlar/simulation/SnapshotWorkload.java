@@ -108,7 +108,7 @@ final class SnapshotWorkload {
     return Objects.requireNonNull(byName.get(snapshot.name()));
   }
 
-  /** The list also reveals the snapshots whose creation had an unknown outcome. */
+  /** Lists the snapshots and checks them against the model, which settles unknown creations. */
   private List<Snapshot> list(AshlarFileSystem fs, SimWorld world) throws AshlarException {
     long fromNs = world.nowNs();
     List<Snapshot> all = fs.snapshots().list(0);

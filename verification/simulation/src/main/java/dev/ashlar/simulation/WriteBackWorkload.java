@@ -93,7 +93,7 @@ final class WriteBackWorkload {
     }
   }
 
-  /** The newest name always stays, so that each state is new. */
+  /** Runs a random operation. It never removes the newest name, so that no state repeats. */
   private static void operate(Tree tree, String name, SimWorld world) throws AshlarException {
     Map<String, Long> state = tree.states.getLast();
     int choice = state.size() < 2 ? 2 : world.random().nextInt(4);

@@ -25,7 +25,7 @@ final class FaultRounds {
   private static final int MAX_FAULTS = 7;
   private static final int LONGEST_PAUSE_MS = 4000;
   private static final int FAULT_FREE_MS = 3000;
-  private static final long PROGRESS = 20;
+  private static final long MIN_OPERATIONS_AFTER_FAULTS = 20;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final TortureCluster cluster;
@@ -59,7 +59,7 @@ final class FaultRounds {
   void run() throws IOException, InterruptedException {
     round++;
     startNs = System.nanoTime();
-    List<ServerProcess> mayDamage = choose();
+    List<ServerProcess> mayDamage = chooseDamageable();
     Set<ServerProcess> damaged = new LinkedHashSet<>();
     int faultCount = 2 + random.nextInt(MAX_FAULTS - 1);
     for (int i = 0; i < faultCount; i++) {
@@ -68,7 +68,7 @@ final class FaultRounds {
     }
     injector.heal(damaged);
     log("faults cleared");
-    progress();
+    awaitProgress();
     health.awaitFullRedundancy(workload::requireNoViolation);
     log("whole");
     health.awaitClean(workload::requireNoViolation);
@@ -83,7 +83,7 @@ final class FaultRounds {
   }
 
   /** Selects the servers that may be damaged: up to the tolerated chunk servers, and one master. */
-  private List<ServerProcess> choose() {
+  private List<ServerProcess> chooseDamageable() {
     List<ServerProcess> servers = new ArrayList<>(cluster.servers());
     Collections.shuffle(servers, random);
     List<ServerProcess> chosen =
@@ -117,8 +117,8 @@ final class FaultRounds {
   }
 
   /** Checks that clients make progress and the masters catch up after the faults are cleared. */
-  private void progress() {
-    long goal = workload.answered() + PROGRESS;
+  private void awaitProgress() {
+    long goal = workload.answered() + MIN_OPERATIONS_AFTER_FAULTS;
     Await.until(
         "clients make progress",
         TIMEOUT,

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
 public final class GarbageLimit {
   private static final Duration POLL = Duration.ofMillis(100);
 
-  /** More than the young generation, which fills and empties by itself. */
+  /** Larger than the young generation, whose garbage needs no full collection. */
   private static final long MIN_GARBAGE_BYTES = 64L << 20;
 
   private final long garbageBytes;
@@ -54,7 +54,7 @@ public final class GarbageLimit {
     }
   }
 
-  /** Collects if the use has grown by the allowed garbage, and is too large to ignore. */
+  /** Runs a full collection if memory use exceeds the live data by the allowed garbage. */
   void check() {
     long used = usedBytes.getAsLong();
     liveBytes = Math.min(liveBytes, used);

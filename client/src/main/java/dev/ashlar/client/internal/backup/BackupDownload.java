@@ -52,7 +52,7 @@ public final class BackupDownload implements AutoCloseable {
   private final Map<Long, String> disks = new LinkedHashMap<>();
 
   /**
-   * @param warnings receives the problems that may be overcome
+   * @param warnings receives a message for each non-fatal problem
    */
   public BackupDownload(World world, @Nullable Credentials credentials, Consumer<String> warnings) {
     this.world = world;
@@ -86,7 +86,7 @@ public final class BackupDownload implements AutoCloseable {
           long newerMs = Long.MAX_VALUE;
           for (BackupManifest.Backup backup : manifest.backups()) {
             found.put(backup.info(), backup);
-            // A manifest has the true order, even if a clock was ahead.
+            // Keep the manifest's order, which is right even if a clock was ahead.
             newerMs = Math.min(newerMs - 1, backup.info().timeMs());
             timesMs.merge(backup.info(), newerMs, Math::min);
           }

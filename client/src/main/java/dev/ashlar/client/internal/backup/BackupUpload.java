@@ -47,7 +47,7 @@ public final class BackupUpload extends OutputStream {
     services.masters().confirm(new RecoveryRequest.KeepBackup(backup, file.fsync().inode(), info));
   }
 
-  /** Discards the file unless it was kept. */
+  /** Discards the file unless it was stored as a backup. */
   @Override
   public void close() {
     file.close();

@@ -25,7 +25,7 @@ public final class ExtentPackWriter implements PackWriter {
   private @Nullable StagingFile staging;
   private boolean useReserve;
 
-  /** The policy that the files asked for, and the name whose directory decided if that is empty. */
+  /** The files' requested policy. If it is empty, the directory of {@code policySource} decides. */
   private String requestedPolicy = "";
 
   private @Nullable Name policySource;

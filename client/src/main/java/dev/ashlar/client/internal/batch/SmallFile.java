@@ -114,8 +114,7 @@ public final class SmallFile {
   }
 
   /**
-   * Whether the masters have applied it. An operation of a delegation has no attributes to tell
-   * that.
+   * Whether the masters have applied it. Delegated operations return no attributes to show that.
    */
   public boolean isCommitted() {
     return state.get() == State.COMMITTED;

@@ -50,7 +50,7 @@ public final class SmallFileCommitter {
   /** The first file of the last batch, which is the first to get its outcome. */
   private @Nullable SmallFile leading;
 
-  /** The files that were queued or written when that happened, each from another writer. */
+  /** The number of files queued or being written at that moment, each from another writer. */
   private int concurrent;
 
   public SmallFileCommitter(ClientServices services, Supplier<PackWriter> writers) {
@@ -216,7 +216,7 @@ public final class SmallFileCommitter {
     return batch;
   }
 
-  /** A few new files after a pause are declined: each gets a chunk that needs no compaction. */
+  /** Writes a batch. A few new files after an idle period are declined, to avoid compaction. */
   private void write(PackWriter writer, List<SmallFile> batch, boolean busy) {
     try {
       if (batch.getFirst().isNew()

@@ -43,7 +43,7 @@ public final class ChunkPlan {
     return chunk.liveBytes() < chunk.storedBytes() / 2;
   }
 
-  /** Every reference is repointed, which for a much-cloned chunk costs more than its space. */
+  /** Whether the freed space justifies repointing every reference to a heavily cloned chunk. */
   private static boolean worthMoving(ChunkCandidate chunk) {
     return chunk.references() <= Relocator.MAX_MOVES
         || chunk.storedBytes() - chunk.liveBytes() >= chunk.references() * BYTES_PER_REFERENCE;

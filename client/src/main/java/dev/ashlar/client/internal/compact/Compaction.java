@@ -39,7 +39,7 @@ public final class Compaction {
   private static final int MAX_REMEMBERED_FILES = 100_000;
 
   /** Bounds write amplification: the most bytes that are copied to save one extent. */
-  private static final long BYTES_PER_SEAM = 256 << 10;
+  private static final long MAX_BYTES_PER_SAVED_EXTENT = 256 << 10;
 
   /** One file gets this much of a round, so that it cannot keep space from being reclaimed. */
   private static final long MAX_BYTES_PER_FILE = 4L << 30;
@@ -98,7 +98,7 @@ public final class Compaction {
       if (!narrowOnly) {
         compactChunks(new RelocatedChunks(), proceed);
       } else if (services.level().atLeast(FeatureLevel.NARROW_RELOCATION)) {
-        restoreSnapshots(proceed);
+        reencodeSnapshotChunks(proceed);
       }
     });
   }
@@ -191,8 +191,8 @@ public final class Compaction {
 
   /** Merges and re-encodes files of one policy into shared chunks. */
   private void rewrite(List<Attr> files, BooleanSupplier proceed) throws AshlarException {
-    // Narrow data frees at least as much on its disks as its copy takes, so that may use the
-    // reserve.
+    // Re-encoding narrow data frees at least as much space as it takes on those disks, so it may
+    // use the reserve.
     Relocator relocator =
         new Relocator(services, CodeCache.policy(files.getFirst().policy()), narrowOnly, _ -> {});
     List<Attr> finished = new ArrayList<>();
@@ -217,9 +217,9 @@ public final class Compaction {
       throws AshlarException {
     Policy policy = relocator.policy();
     long large = RunScanner.largeExtentBytes(policy);
-    Predicate<Extent> foreign = extent -> !extent.chunk().policy().equals(policy);
+    Predicate<Extent> hasOtherPolicy = extent -> !extent.chunk().policy().equals(policy);
     Predicate<Extent> narrow =
-        foreign.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()));
+        hasOtherPolicy.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()));
     long from = Objects.requireNonNullElse(cursors.remove(file.inode()), 0L);
     RunScanner scanner =
         new RunScanner(
@@ -229,13 +229,14 @@ public final class Compaction {
             from,
             narrowOnly
                 ? narrow.and(extent -> isSmall(file) || inShare.test(extent.chunk().id()))
-                : narrow.negate().and(foreign.or(extent -> extent.length() < large)));
+                : narrow.negate().and(hasOtherPolicy.or(extent -> extent.length() < large)));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
         remember(cursors, file.inode(), run.getFirst().offset());
         return false;
       }
-      if (run.stream().anyMatch(foreign) || RunScanner.worthMerging(run, BYTES_PER_SEAM)) {
+      if (run.stream().anyMatch(hasOtherPolicy)
+          || RunScanner.worthMerging(run, MAX_BYTES_PER_SAVED_EXTENT)) {
         relocator.add(run);
       }
     }
@@ -268,7 +269,7 @@ public final class Compaction {
     } while (after != 0 && proceed.getAsBoolean());
   }
 
-  private void restoreSnapshots(BooleanSupplier proceed) throws AshlarException {
+  private void reencodeSnapshotChunks(BooleanSupplier proceed) throws AshlarException {
     long after = 0;
     do {
       ChunkCandidates page =

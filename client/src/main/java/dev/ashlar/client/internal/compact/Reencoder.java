@@ -28,7 +28,7 @@ public final class Reencoder {
 
   private static final long POLL_MS = 1_000;
 
-  /** After a copy that moved nothing, the run only watches for so long. */
+  /** After a copy that moved nothing, the run only polls the progress for this long. */
   private static final Duration STALL_PAUSE = Duration.ofSeconds(15);
 
   /** Receives the progress of a run. */
@@ -101,8 +101,7 @@ public final class Reencoder {
   }
 
   /**
-   * Copies the data of the files, and leaves a file at a copy that moves nothing. Returns whether
-   * any moved.
+   * Copies the files' data, skipping a file once a copy moves nothing. Returns whether any moved.
    */
   private boolean pass(List<Long> inodes, Policy policy) throws AshlarException {
     Relocator relocator = new Relocator(services, policy, false, this::copied);

@@ -19,7 +19,10 @@ import org.slf4j.LoggerFactory;
 public final class WriterThrottle implements MutableFile.Throttle {
   private static final Logger LOG = LoggerFactory.getLogger(WriterThrottle.class);
 
-  /** A file may have this many seams, plus one for every {@link #BYTES_PER_SEAM} of data. */
+  /**
+   * A file may have this many seams (splits between extents), plus one for every {@link
+   * #BYTES_PER_SEAM} of data.
+   */
   private static final long FREE_SEAMS = 2_048;
 
   private static final long BYTES_PER_SEAM = 64 << 10;

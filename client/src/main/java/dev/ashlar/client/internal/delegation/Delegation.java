@@ -24,7 +24,7 @@ final class Delegation {
   /** Bounds the memory of open files, and the holds that a recall has to take. */
   private static final int MAX_OPEN_FILES = 256;
 
-  /** With fewer numbers left, the next directory gets a new range. */
+  /** With fewer inode numbers left, the next directory gets a new range. */
   private static final int MIN_NUMBERS = 1_024;
 
   final PosixCommand.Hold hold;

@@ -42,7 +42,7 @@ final class OperationQueue {
   private static final long IDLE_NS = 3_000_000_000L;
   private static final long RETRY_MS = 200;
 
-  /** How long a full cluster may keep the queue from a caller who must not fail. */
+  /** How long a caller that must not fail waits on a full cluster before the queue is dropped. */
   private static final long MAX_STUCK_NS = 10_000_000_000L;
 
   private static final ByteBuffer NO_CONTENT = ByteBuffer.allocate(0);
@@ -68,7 +68,7 @@ final class OperationQueue {
   private boolean running;
   private boolean shortOfSpace;
 
-  /** Since when even the reserved capacity has been too small. */
+  /** The time since which commits have failed even with the reserved capacity, or null. */
   private @Nullable Long stuckNs;
 
   private @Nullable AshlarException failure;

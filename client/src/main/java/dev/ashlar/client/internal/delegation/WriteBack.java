@@ -48,7 +48,7 @@ public final class WriteBack {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final long IDLE_NS = 60 * SECOND_NS;
 
-  /** After a recall, outlasts the longest pause between the retries of the client that waits. */
+  /** The pause in delegating after a recall. It outlasts the waiting client's longest backoff. */
   private static final long PAUSE_NS = 2 * SECOND_NS;
 
   /** With less free space, operations are synchronous, so that their callers get NO_SPACE. */
@@ -161,8 +161,8 @@ public final class WriteBack {
   }
 
   /**
-   * Runs a query on a cached inode. For any other, or if it returns null, commits what the masters
-   * lack.
+   * Answers a query from the cache. If it cannot, commits the inode's queued operations and returns
+   * null.
    */
   private <T> @Nullable T query(long inode, Query<T> query) throws AshlarException {
     if (!covers(inode)) {
@@ -326,7 +326,7 @@ public final class WriteBack {
     return null;
   }
 
-  /** On a full cluster, a change that frees space goes first, so that the queue can follow. */
+  /** Waits for the queue. A change that frees space ignores NO_SPACE, and overtakes it. */
   private static void drain(Delegation d, boolean frees) throws AshlarException {
     try {
       d.queue.await(d.queue.last(), false);
@@ -487,7 +487,7 @@ public final class WriteBack {
     }
   }
 
-  /** Queues the writes to files that stay open, and returns a delegation that does not pay. */
+  /** Periodically queues the writes to open files, and releases an unprofitable delegation. */
   private void maintain(Delegation d) {
     while (delegation == d && !lease.isClosed()) {
       try {

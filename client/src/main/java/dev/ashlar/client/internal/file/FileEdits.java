@@ -52,7 +52,7 @@ final class FileEdits {
   private final UnsyncedWrites unsynced;
   private volatile boolean closed;
 
-  /** The attributes whose set-ID bits were last dealt with. Guarded by the write lock. */
+  /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
   private @Nullable Attr unprivileged;
 
   /** Set when the content is no longer known; nothing may be read or published after that. */

@@ -43,7 +43,7 @@ final class JournalWriter {
 
   static final Duration MAX_AGE = Duration.ofSeconds(2);
 
-  /** A slower replica always ends the journal, and one that is usually fast does so sooner. */
+  /** The longest timeout of an append, which ends the journal. Usually fast servers get less. */
   private static final long MAX_APPEND_NS = 1_000_000_000;
 
   /** A journal with fewer records costs more than committing each fsync. */
@@ -189,7 +189,7 @@ final class JournalWriter {
     }
   }
 
-  /** Keeps the commit from waiting for the same servers again, unless all of them are slow. */
+  /** Marks the slow replicas as failed, so that the commit avoids them, unless all are slow. */
   private void avoidLaggards(ChunkPlace journal, CompletableFuture<?>[] stored) {
     List<String> laggards =
         IntStream.range(0, stored.length)

@@ -108,8 +108,8 @@ final class PendingChanges {
   }
 
   /**
-   * The flushed bytes that no commit has taken yet, since a commit is checked by itself. All that
-   * are not beyond the end of the file may overwrite data.
+   * Returns the quota reservation for flushed bytes that are not yet in a commit. Every change
+   * before the end of the file counts as a possible overwrite.
    */
   synchronized Reservation uncommitted(long committedSize) {
     List<Change> all = changes.toList();

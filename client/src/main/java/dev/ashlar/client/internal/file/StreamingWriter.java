@@ -38,7 +38,7 @@ public final class StreamingWriter implements PutWriter {
   /** A paused writer keeps at most this much outside the shared buffers: a stripe of rs-6-3. */
   private static final int MAX_PARKED_BYTES = 384 << 10;
 
-  /** Sending less takes about as long as reserving it would. */
+  /** Smaller files reserve no quota, because uploading them is about as fast as reserving. */
   private static final int MIN_RESERVED_BYTES = 1 << 20;
 
   private final ClientServices services;
@@ -48,7 +48,7 @@ public final class StreamingWriter implements PutWriter {
   private final ChunkUpload upload;
   private final ContentWriter stream;
 
-  /** Sealed chunks are counted after at most this many bytes. */
+  /** The most bytes that are written between two checks for sealed chunks. */
   private final long stepBytes;
 
   /** The bytes that will be written according to {@link #reserve}. */
@@ -100,7 +100,7 @@ public final class StreamingWriter implements PutWriter {
     }
   }
 
-  /** This query spares all other writers a command. */
+  /** Whether a quota covers the target. If none does, the reservation command is skipped. */
   private boolean hasQuota() throws AshlarException {
     long directory = Names.existingDirectory(services.masters(), target);
     return !services

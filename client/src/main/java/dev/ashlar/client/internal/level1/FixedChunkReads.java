@@ -116,7 +116,7 @@ final class FixedChunkReads implements MasterClient.Fallback {
     return layout;
   }
 
-  /** A version that is not remembered gets the highest age, which keeps the most. */
+  /** Translates a renewal. An unknown version gets the maximum age, which pins the most data. */
   private synchronized MasterRequest keepAlive(ExtentRequest.Renew renew, long nowNs) {
     Map<Long, Long> agesMs = new TreeMap<>();
     for (ExtentRequest.Pin version : renew.pins()) {

@@ -135,7 +135,7 @@ public final class OpenFileTable {
     }
   }
 
-  /** The rights of a hold outlast a chmod, but must not admit another handle. */
+  /** Checks the permission for a new handle, because an existing hold outlasts a chmod. */
   private void recordRights(SharedFile file, boolean writable) throws AshlarException {
     if (file.isHeld()) {
       int rights = writable ? SecurityRequest.CheckAccess.WRITE : SecurityRequest.CheckAccess.READ;

@@ -46,7 +46,7 @@ record OpenHandles(
     handle.check();
   }
 
-  /** Ends an fsync: throws a loss of this handle, or one of a handle that was closed unaware. */
+  /** Throws any unreported write loss of this handle or of a closed one. Called after an fsync. */
   void reportAnyLoss(SharedHandle handle) throws AshlarException {
     check(handle);
     try {

@@ -65,9 +65,7 @@ public final class SharedFile {
   private volatile long modifiedNs;
   private volatile boolean shutDownCleanly;
 
-  /**
-   * The modification time of writes for which an fsync has failed, so that their loss is no news.
-   */
+  /** The modification time of writes whose fsync failed, so that their loss counts as reported. */
   private volatile long refusedNs;
 
   /** Whether a quota has refused the last commit. */
@@ -295,7 +293,7 @@ public final class SharedFile {
         }
         try {
           if (overQuota && !freeing) {
-            // The disks accept more, so nothing else would stop the writer.
+            // Only a commit checks the quota, so retry it before accepting more writes.
             var _ = w.file().fsync(queueLimit());
             overQuota = false;
           }

@@ -102,7 +102,7 @@ public final class ExtentCache implements ExtentSource {
   synchronized void add(ExtentPage page) {
     lastPageEnd = page.end();
     List<Extent> listed = page.extents();
-    // Pages that are fetched ahead must not evict anything, so a nearly full cache stops that.
+    // Prefetched pages must not evict others, so prefetching stops when the cache is nearly full.
     boolean scanning =
         pageSize > ExtentPage.SMALL
             && lastPageEnd < Long.MAX_VALUE

@@ -61,7 +61,7 @@ final class ReadDriver implements AutoCloseable {
     for (BlockRequest request : requests) {
       services.hedges().credit();
       services.stats().blockReads().increment();
-      // A server builds the reply for a range token by itself.
+      // Reads under a range token cannot be batched, because the server masks each reply.
       if (request.length() > ReadBlocks.MAX_BYTES
           || request.range().place().token().rights() == BlockToken.READ_RANGES
           || !services.readHealth().takesBatches(request.place().server())) {

@@ -38,7 +38,7 @@ public final class StripedReader implements AutoCloseable {
   private @Nullable ContentStream stream;
   private long expectedNext;
 
-  /** How much is read without read-ahead, so that readers do not keep evicting each other. */
+  /** The bytes to read without read-ahead after an eviction, so that readers do not thrash. */
   private long backoffBytes;
 
   private volatile boolean closed;

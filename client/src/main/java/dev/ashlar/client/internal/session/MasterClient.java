@@ -60,10 +60,10 @@ public final class MasterClient implements AutoCloseable {
   private volatile boolean closed;
   private volatile boolean delegating;
 
-  /** Answers a query that the masters are too old to know, by asking them in older terms. */
+  /** Emulates a query that older masters do not support. */
   public interface Fallback {
 
-    /** Returns empty if there are no such terms. */
+    /** Returns empty if the query cannot be emulated. */
     Optional<MasterReply> answer(MasterClient masters, MasterRequest query) throws AshlarException;
   }
 
@@ -568,10 +568,7 @@ public final class MasterClient implements AutoCloseable {
       };
     }
 
-    /**
-     * A step that took far longer than any attempt may take was a pause of this process, and is
-     * free.
-     */
+    /** Returns the time left until the deadline, not counting pauses of this process. */
     private Duration remaining() {
       long nowNs = world.nanoTime();
       if (nowNs - lastStepNs > tryTimeout.plus(PAUSE_MARGIN).toNanos()) {

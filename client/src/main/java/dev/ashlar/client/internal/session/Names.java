@@ -7,7 +7,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import java.util.stream.Collectors;
 
-/** Helpers for the names that commits give. */
+/** Helpers for the target names of commits. */
 public final class Names {
   private Names() {}
 
@@ -18,7 +18,7 @@ public final class Names {
     return "'" + path + name.name() + "' in directory " + name.parent();
   }
 
-  /** At least the bytes that a file frees by taking this name now. */
+  /** An upper bound on the bytes that are freed by replacing the file with this name. */
   public static long replacedBytes(MasterClient masters, Name name) throws AshlarException {
     if (name.condition().equals(CommitFiles.Condition.ABSENT)) {
       return 0;

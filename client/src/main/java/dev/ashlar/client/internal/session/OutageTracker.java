@@ -18,7 +18,7 @@ final class OutageTracker {
     this.world = world;
   }
 
-  /** Before the first answer silence counts too, because a dead host refuses no connection. */
+  /** Records a request. Before the first reply, silence counts too: the host may be dead. */
   void sending(String master) {
     if (!everAnswered) {
       outage.compareAndSet(null, new Outage(world.nanoTime(), "no answer from " + master + " yet"));

@@ -35,10 +35,10 @@ public final class ChunkAllocator implements AutoCloseable {
   private static final int MAX_SPARES = 4;
   private static final int MAX_PER_COMMAND = 256;
 
-  /** Afterwards a writer tries its own policy again. */
+  /** How long a writer uses a narrower policy before it tries its own again. */
   private static final long NARROW_LIFETIME_NS = 3_000_000_000L;
 
-  /** Tells what the writer has not committed, which counts against quotas. */
+  /** Reports the writer's uncommitted bytes, which count against quotas. */
   @FunctionalInterface
   public interface Demand {
     ExtentCommand.Reservation current() throws AshlarException;
@@ -70,12 +70,12 @@ public final class ChunkAllocator implements AutoCloseable {
     this.lease = lease;
   }
 
-  /** Makes each later allocation state this demand. */
+  /** Includes this quota reservation in every later allocation. */
   public void demand(Demand source) {
     demand = source;
   }
 
-  /** States the demand now. Fails with NO_SPACE if it exceeds a quota. */
+  /** Sends the quota reservation now. Fails with NO_SPACE if it exceeds a quota. */
   public void reserve() throws AshlarException {
     var _ = submit(ExtentCommand.Allocation.NONE, new int[0]);
   }

@@ -14,7 +14,7 @@ public final class ProcFs {
   private static final String PWRITEV2 =
       System.getProperty("os.arch").equals("amd64") ? "328" : "287";
 
-  /** A thread that has sent a request goes to sleep a moment later. */
+  /** How often to poll a thread that is still running. It sleeps soon after sending a request. */
   private static final int MAX_READS = 100;
 
   private static final long PAUSE_NS = 100_000;

@@ -29,7 +29,7 @@ final class ChunkedBody implements Body {
   private final MessageDigest hash = Algorithm.digest("SHA-256");
   private final HttpHeaders trailers = new DefaultHttpHeaders();
 
-  /** The last one that was verified; null if the chunks have none. */
+  /** The last verified signature; null if the chunks are unsigned. */
   private @Nullable Signature signature;
 
   private ByteBuffer pending = ByteBuffer.allocate(0);

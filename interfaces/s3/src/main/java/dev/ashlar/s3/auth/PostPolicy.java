@@ -20,9 +20,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What remains to be checked of a form whose fields match its policy.
+ * The limits that remain to be checked once a form's fields match its policy.
  *
- * @param key the one that signed the policy
+ * @param key the access key that signed the policy
  */
 public record PostPolicy(AccessKey key, long minBytes, long maxBytes) {
   private static final JsonFactory JSON = new JsonFactory();

@@ -24,7 +24,7 @@ public enum Algorithm {
 
   private final int bytes;
 
-  /** Of a CRC, in reflected form. */
+  /** The polynomial of a CRC, in reflected form. */
   private final long polynomial;
 
   Algorithm(int bytes, long polynomial) {
@@ -87,7 +87,7 @@ public enum Algorithm {
     return Arrays.copyOfRange(ByteBuffer.allocate(8).putLong(crc).array(), 8 - bytes, 8);
   }
 
-  /** The CRC of two pieces in a row, from their own. That of no bytes is zero. */
+  /** Computes the CRC of two concatenated pieces from their CRCs. An empty piece has CRC zero. */
   public byte[] combine(byte[] first, byte[] second, long secondLength) {
     long crc = new BigInteger(1, first).longValue();
     long power = 1L << (8 * bytes - 1 - 8); // x^8

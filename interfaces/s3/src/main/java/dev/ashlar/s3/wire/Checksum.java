@@ -17,7 +17,7 @@ public record Checksum(Algorithm algorithm, String value) {
   public static final String COMPOSITE = "COMPOSITE";
   public static final String FULL_OBJECT = "FULL_OBJECT";
 
-  /** The headers with the prefix of checksums that are none. */
+  /** The suffixes of the x-amz-checksum- headers that are settings rather than checksums. */
   private static final Set<String> SETTINGS = Set.of("algorithm", "type", "mode");
 
   public static Checksum of(Algorithm algorithm, byte[] bytes) {

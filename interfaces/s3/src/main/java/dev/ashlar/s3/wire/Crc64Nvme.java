@@ -5,10 +5,10 @@ import java.nio.ByteOrder;
 
 /** CRC-64/NVME, eight bytes at a time. */
 final class Crc64Nvme implements java.util.zip.Checksum {
-  /** In reflected form. */
+  /** The polynomial, in reflected form. */
   static final long POLYNOMIAL = 0x9A6C9329AC4BC9B5L;
 
-  /** Eight tables of 256 entries. Table n is for a byte that n others follow. */
+  /** Eight tables of 256 entries. Table n is for a byte that is followed by n more. */
   private static final long[] TABLES = new long[8 * 256];
 
   static {

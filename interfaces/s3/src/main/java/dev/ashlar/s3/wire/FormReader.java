@@ -26,7 +26,7 @@ public final class FormReader implements Body {
       Pattern.compile("(?i);\\s*(name|filename)=(?:\"([^\"]*)\"|([^;\\s]*))");
   private static final byte[] LINE_END = {'\r', '\n'};
 
-  /** For all that precedes the file, which is read before the sender is known. */
+  /** The limit on the fields before the file, which are read before authentication. */
   private static final int MAX_FIELD_BYTES = 24 << 10;
 
   /** The start of a part. Its name is in lower case. */

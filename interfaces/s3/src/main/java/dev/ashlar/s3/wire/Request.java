@@ -24,7 +24,7 @@ public record Request(
   private static final Pattern PORT = Pattern.compile(":\\d*$");
 
   /**
-   * @param domain below which a host name is that of a bucket; empty for none
+   * @param domain the base domain of virtual-hosted buckets; empty for none
    */
   public static Request parse(HttpRequest http, String domain) throws S3Exception {
     if (http.decoderResult().isFailure()) {

@@ -26,7 +26,7 @@ public record XmlElement(String name, String text, List<XmlElement> children) {
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
     try {
-      // From text, because the parser would print its complaints about bytes.
+      // Decode first, because the parser would print encoding errors to standard error.
       String text = UTF_8.newDecoder().decode(ByteBuffer.wrap(document)).toString();
       XMLStreamReader reader =
           factory.createXMLStreamReader(

@@ -167,7 +167,7 @@ public final class VolumeCommand extends ActionCommand {
         ALIASES.getOrDefault(action.name(), List.of()).toArray(String[]::new));
   }
 
-  /** The invocation of a {@link VolumeCall} has one word before the operands. */
+  /** Runs an action. {@link VolumeCall} expects the action's word before the operands. */
   private static int run(VolumeAction action, Invocation in)
       throws UsageException, IOException, InterruptedException {
     List<String> operands =

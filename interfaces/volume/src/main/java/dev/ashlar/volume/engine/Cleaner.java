@@ -112,7 +112,7 @@ final class Cleaner {
     return policy().expectsSpace();
   }
 
-  /** Whether the cluster can afford garbage that no client has asked for. */
+  /** Whether the cluster has space for the garbage that optional rewrites produce. */
   boolean hasSpaceToSpare() throws AshlarException {
     return policy().hasSpaceToSpare();
   }

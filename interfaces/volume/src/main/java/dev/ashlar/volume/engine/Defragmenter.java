@@ -89,7 +89,7 @@ final class Defragmenter {
         && shared * SHARED_DIVISOR <= pieces.stream().mapToInt(Piece::count).sum();
   }
 
-  /** A piece that is still at its position afterwards has not changed while it was read. */
+  /** Copies the pieces to the end of the log, except for blocks that changed during the read. */
   private void rewrite(List<Piece> pieces) throws AshlarException {
     if (buffer.capacity() == 0) {
       buffer = ByteBuffer.allocate(FragmentedRanges.UNIT_BYTES);

@@ -30,7 +30,7 @@ public final class LogWriter {
 
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
-  /** Each upload becomes a chunk, so smaller groups go with their commit. */
+  /** The smallest early upload. Each becomes a chunk, so smaller groups wait for their commit. */
   private static final long MIN_WRITE_AHEAD_BYTES = 4 << 20;
 
   private final LogFile file;

@@ -52,7 +52,7 @@ public final class VolumeExports implements Exports {
         connection.device(), connection::close, connection.revoked(), connection::beforeChange);
   }
 
-  /** A volume has none, because it may change while a client reads the bitmap. */
+  /** Only snapshots have bitmaps, because a volume may change while a client reads one. */
   @Override
   public List<String> bitmaps(String export) throws AshlarException {
     String prefix = export.substring(0, export.indexOf('@') + 1);

@@ -240,7 +240,7 @@ public final class MapAction {
     }
   }
 
-  /** Another writable mapping counts even while it has no lease, because its kernel caches. */
+  /** Finds another writer. A writable mapping counts even without a lease, due to its cache. */
   private static Optional<String> otherWriter(VolumeInfo info, Mapping mapping) {
     Stream<String> mappings =
         info.clients().stream()
@@ -252,7 +252,7 @@ public final class MapAction {
         .findFirst();
   }
 
-  /** Keeps no connection: only the gateway needs one. */
+  /** Fetches the volume's identity and disconnects, because only the gateway needs the cluster. */
   private String identity() throws IOException {
     try (call) {
       return VolumeIdentity.of(call.fs(), name, !readOnly);
@@ -261,7 +261,7 @@ public final class MapAction {
     }
   }
 
-  /** The new processes have another working directory. */
+  /** Returns the gateway's options, with absolute paths: it has another working directory. */
   private List<String> gatewayOptions() {
     List<String> options =
         new ArrayList<>(

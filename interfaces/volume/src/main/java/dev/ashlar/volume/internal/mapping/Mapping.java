@@ -162,7 +162,7 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     return LocalDevice.find(label());
   }
 
-  /** Only root can reach it. */
+  /** The gateway's socket, which only root can reach. */
   Path socket() {
     return directory.resolve("private", "nbd");
   }
