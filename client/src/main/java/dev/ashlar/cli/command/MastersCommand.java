@@ -3,7 +3,6 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.ActionCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;

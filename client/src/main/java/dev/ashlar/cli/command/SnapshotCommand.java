@@ -8,7 +8,6 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.ActionCommand;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.internal.ScheduleChange;

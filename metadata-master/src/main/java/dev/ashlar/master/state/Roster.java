@@ -57,7 +57,8 @@ public final class Roster {
   }
 
   static void retire(Changes c, LogCommand.RetireMaster m) {
-    MasterRow old = isValidName(m.name()) ? c.get(MasterRow.class, Table.MASTERS.key(m.name())) : null;
+    MasterRow old =
+        isValidName(m.name()) ? c.get(MasterRow.class, Table.MASTERS.key(m.name())) : null;
     if (old == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, "No master is called " + m.name());
     }

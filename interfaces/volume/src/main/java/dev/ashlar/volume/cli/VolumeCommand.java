@@ -3,7 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.ActionCommand;
+import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.LockOptions;
 import java.io.IOException;
 import java.time.Duration;
@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 
 /** {@code ashlar volume}: manages block volumes and their snapshots. */
-public final class VolumeCommand extends ActionCommand {
+public final class VolumeCommand extends CompoundCommand {
   private static final List<VolumeAction> ACTIONS =
       List.of(
           VolumeAction.of(
@@ -174,6 +174,17 @@ public final class VolumeCommand extends ActionCommand {
         Stream.concat(Stream.of(action.word()), in.operands().stream()).toList();
     try (VolumeCall call = new VolumeCall(Action.withOperands(in, operands))) {
       return action.handler().run(call);
+    }
+  }
+
+  /** As released, it does not declare InterruptedException. */
+  @Override
+  public int run(Invocation in) throws UsageException, IOException {
+    try {
+      return super.run(in);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
     }
   }
 

@@ -1,13 +1,14 @@
-package dev.ashlar.cli.internal;
+package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CompoundCommand;
 import java.io.IOException;
 
 /** A compound command whose released {@code run} does not declare InterruptedException. */
-public abstract class ActionCommand extends CompoundCommand {
-  protected ActionCommand(String name, String summary, String details, String... examples) {
+abstract class ActionCommand extends CompoundCommand {
+  ActionCommand(String name, String summary, String details, String... examples) {
     super(name, summary, details, examples);
   }
 
