@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** On so little that the figures mean nothing. */
+/** Runs each benchmark case on a tiny workload. The figures are not checked. */
 final class BenchTest {
   @Test
   void someCasesRun(@TempDir Path dir) throws Exception {

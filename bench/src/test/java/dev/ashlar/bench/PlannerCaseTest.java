@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Runs the planner benchmark on a small cluster that grows. */
 class PlannerCaseTest {
   @Test
   void growthEvensOutUsageWithLittleMovement() throws AshlarException {

@@ -1,4 +1,4 @@
-/** Tests. */
+/** Tests of the benchmarks. */
 @NullMarked
 package dev.ashlar.bench;
 

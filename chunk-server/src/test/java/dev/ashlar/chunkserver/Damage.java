@@ -7,11 +7,11 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.stream.Stream;
 
-/** What media do to bytes. */
+/** Simulates bit rot in the files of a disk. */
 public final class Damage {
   private Damage() {}
 
-  /** Flips a bit {@code at} bytes after the place in the disk's files where these bytes lie. */
+  /** Finds these bytes in the disk's log files, and flips a bit at offset {@code at} in them. */
   public static void flipBit(Path disk, byte[] bytes, int at) throws IOException {
     try (Stream<Path> files = Files.walk(disk.resolve("log"))) {
       for (Path file : files.filter(Files::isRegularFile).toList()) {

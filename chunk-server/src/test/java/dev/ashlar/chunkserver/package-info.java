@@ -1,4 +1,4 @@
-/** What the tests of the chunk server share. */
+/** Helpers that the chunk server's tests share. */
 @NullMarked
 package dev.ashlar.chunkserver;
 

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
+/** The entries of a directory get equal shares of background work. */
 final class FairSharesTest {
   private final FairShares<String> shares = new FairShares<>(path -> path);
 

@@ -66,7 +66,7 @@ class DiskScrubTest {
     return scrub;
   }
 
-  /** Runs the scrub at the times it asks for. Returns the number of steps until that time. */
+  /** Runs the scrub on its own schedule until {@code endMs}. Returns the number of steps. */
   private int runUntil(DiskScrub scrub, long endMs) throws IOException {
     int steps = 0;
     while (scrub.nextMs() <= endMs) {
@@ -119,7 +119,7 @@ class DiskScrubTest {
     return bad.stream().map(BadBlock::block).toList();
   }
 
-  /** Runs the scrub while it has something to do now. Returns the number of steps. */
+  /** Runs all steps that are due now, and returns their number. */
   private int runNow(DiskScrub scrub) throws IOException {
     return runUntil(scrub, nowMs);
   }
@@ -223,7 +223,7 @@ class DiskScrubTest {
     assertEquals(2, bad.size(), "It is gone");
   }
 
-  /** An append takes over bytes, and the version that was told about may be gone by then. */
+  /** An append shares the damaged bytes, and the reported version may be deleted afterwards. */
   @Test
   void damageInheritedByANewerVersionIsReportedForIt() throws Exception {
     DiskScrub scrub = scrub();

@@ -17,7 +17,7 @@ class ScrubStateTest {
 
   private final Fuzz fuzz = new Fuzz(ScrubStateTest.class, 128 << 10);
 
-  /** Whatever the file holds, the scrub goes on: from there, or with a new round. */
+  /** With a corrupt state file, the scrub either resumes or starts a new round. */
   @Test
   void noFileKeepsADiskFromItsScrub(@TempDir Path dir) throws IOException {
     BlockKey block = new BlockKey(5, 2, 1);

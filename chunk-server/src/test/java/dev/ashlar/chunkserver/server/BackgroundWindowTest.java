@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** How client load limits the time in which background I/O may run. */
 class BackgroundWindowTest {
   private static final int MIB = 1 << 20;
 

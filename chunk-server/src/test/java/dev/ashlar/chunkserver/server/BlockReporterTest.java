@@ -30,10 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * What happens between a report and its verdict. The master says of every block that nobody needs
- * it.
- */
+/** Races between a block report and its verdict. The fake master declares every block garbage. */
 class BlockReporterTest {
   private static final BlockKey FIRST = new BlockKey(1, 1, 0);
   private static final BlockKey SECOND = new BlockKey(2, 1, 0);
@@ -100,7 +97,7 @@ class BlockReporterTest {
         .report(disk);
   }
 
-  /** The store, but its first block is rebuilt before this method is called on that argument. */
+  /** Wraps the store so that its first block is rebuilt just before this call. */
   private BlockStore rebuiltBefore(String method, Object argument) {
     return Detour.of(
         store,
@@ -118,7 +115,7 @@ class BlockReporterTest {
         9, block, 1, store.diskId(), "mirror-2", 100, List.of(), new int[0], token);
   }
 
-  /** What else the disk is to do waits for each deletion, and long ones look as if it hung. */
+  /** A deletion blocks the disk's other work, so a long one would look like a hang. */
   @Test
   void manyUnreferencedBlocksAreDeletedInBatches() throws Exception {
     List<CompletableFuture<?>> written = new ArrayList<>();
@@ -156,7 +153,7 @@ class BlockReporterTest {
     assertEquals(List.of(0L, 9L), reports.stream().map(r -> r.from()).toList());
     assertEquals(List.of(9L, 0L), reports.stream().map(r -> r.to()).toList());
     assertEquals(
-        List.of(List.of(1L, 2L, 2L), List.of(9L)), // a chunk is not cut
+        List.of(List.of(1L, 2L, 2L), List.of(9L)), // a chunk is never split
         reports.stream()
             .map(r -> r.blocks().stream().map(b -> b.block().chunk()).toList())
             .toList());

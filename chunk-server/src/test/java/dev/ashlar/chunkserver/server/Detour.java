@@ -5,14 +5,14 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import org.jspecify.annotations.Nullable;
 
-/** Stores with which something happens before each call, or in its place. */
+/** Proxies of a store that run a hook before each call, or answer in the store's place. */
 final class Detour {
   interface Stop {
     void at(String method, Object[] arguments) throws Exception;
   }
 
   interface Answer {
-    /** Null if the store is to answer. */
+    /** Returns the call's result, or null to pass the call on to the store. */
     @Nullable Object to(String method, Object[] arguments) throws Exception;
   }
 

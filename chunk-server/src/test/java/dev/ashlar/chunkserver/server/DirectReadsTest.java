@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
+/** Which reads bypass the page cache. */
 final class DirectReadsTest {
   private static final int MIB = 1 << 20;
   private final DirectReads reads = new DirectReads();

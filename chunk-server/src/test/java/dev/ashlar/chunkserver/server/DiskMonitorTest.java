@@ -33,7 +33,7 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The watch over one disk. */
+/** Health checks, hang detection and scrub scheduling for one disk. */
 class DiskMonitorTest {
   private static final Timing TIMING =
       new Timing(
@@ -45,7 +45,7 @@ class DiskMonitorTest {
 
   @TempDir Path dir;
 
-  /** A store that answers some calls like this. */
+  /** Wraps a store, and overrides the results of the named methods. */
   private static BlockStore with(BlockStore store, Map<String, Supplier<Object>> answers) {
     return with(BlockStore.class, store, answers);
   }
@@ -122,7 +122,7 @@ class DiskMonitorTest {
     }
   }
 
-  /** Stopped for minutes, frozen or moved to another machine: its heartbeat may wake first. */
+  /** After a pause or a VM migration, the hang check may run before the disk's thread resumes. */
   @Test
   void processPauseExtendsTheDiskTimeout() throws Exception {
     AtomicLong passedNs = new AtomicLong();
@@ -180,7 +180,7 @@ class DiskMonitorTest {
       assertTrue(checks.tryAcquire(30, TimeUnit.SECONDS));
       backMs.set(TimeUnit.DAYS.toMillis(1));
       checks.drainPermits();
-      // One may have been under way.
+      // One check may have started before the clock changed.
       assertTrue(checks.tryAcquire(3, 30, TimeUnit.SECONDS), "The scrub stands still");
       assertTrue(minder.stop());
     }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The disks of a server as they are opened. */
+/** Opening and closing a server's disks when some are slow, hung or duplicated. */
 class DiskSetTest {
   @Test
   @Timeout(60)
@@ -72,7 +72,7 @@ class DiskSetTest {
     }
   }
 
-  /** Its log may take hours to read, and it may be all that the server has. */
+  /** Reading its log may take hours, and it may be the server's only disk. */
   @Test
   @Timeout(60)
   void slowlyOpeningDiskIsReportedAndEntersService(@TempDir Path dir) throws Exception {
@@ -116,7 +116,7 @@ class DiskSetTest {
     }
   }
 
-  /** Who copied a dying disk may have left both in the server: the masters know it by its id. */
+  /** An operator may leave both a dying disk and its copy in the server. They have the same id. */
   @Test
   void aCopyOfADiskIsNotServedBesideIt(@TempDir Path dir) throws Exception {
     DiskDir original = new DiskDir(dir.resolve("original"), 0);
@@ -136,7 +136,7 @@ class DiskSetTest {
     }
   }
 
-  /** Else a restart of the machine has all of them read their logs, because of one. */
+  /** Otherwise, one hung disk would force all disks to scan their logs after a reboot. */
   @Test
   @Timeout(60)
   void whereOneHangsAtTheEndTheOthersKeepTheirIndexes(@TempDir Path dir) throws Exception {
@@ -165,7 +165,7 @@ class DiskSetTest {
     ending.join();
   }
 
-  /** Whoever asks whether the cluster is news must not hear so for ever. */
+  /** Otherwise, the server would treat the cluster as new forever. */
   @Test
   void aDiskThatCannotJoinDoesNotKeepTheClusterFromBeingKnown(@TempDir Path dir) throws Exception {
     DiskSet.Opener opener =
@@ -189,7 +189,7 @@ class DiskSetTest {
     Object to(Object[] arguments) throws Exception;
   }
 
-  /** The real thing, but some calls are answered like this. */
+  /** Wraps a real object, and overrides the named methods. */
   private static <T> T with(Class<T> type, T real, Map<String, Answer> answers) {
     return type.cast(
         Proxy.newProxyInstance(
@@ -201,7 +201,7 @@ class DiskSetTest {
             }));
   }
 
-  /** A store that tells when it has been closed. */
+  /** Wraps a store so that closing it opens the latch. */
   private static BlockStore telling(BlockStore store, CountDownLatch closed) {
     return (BlockStore)
         Proxy.newProxyInstance(

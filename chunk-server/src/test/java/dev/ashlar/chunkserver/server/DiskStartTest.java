@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a starting server does with its paths, and tells the leader about them. */
+/** How a starting server treats its disk paths, and reports them to the leader. */
 class DiskStartTest {
   @TempDir Path dir;
 

@@ -30,9 +30,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
-/**
- * Stands in for the master process: hands out keys and tasks, remembers what chunk servers told it.
- */
+/** A fake master that hands out keys and tasks, and records the chunk servers' requests. */
 final class FakeMaster implements AutoCloseable {
   static final long CLUSTER = 0x1234;
   private static final long HOUR_MS = 3_600_000;
@@ -156,7 +154,7 @@ final class FakeMaster implements AutoCloseable {
     cluster = id;
   }
 
-  /** From now on another one leads; empty: this one. */
+  /** Redirects callers to this leader. With an empty address, this master leads again. */
   synchronized void leader(String hostPort) {
     leader = hostPort;
   }
@@ -191,7 +189,7 @@ final class FakeMaster implements AutoCloseable {
     return List.copyOf(bad);
   }
 
-  /** Tasks that a heartbeat after their order neither listed nor answered. */
+  /** Tasks that a later heartbeat reported as neither running nor finished. */
   synchronized List<Long> unlisted() {
     return List.copyOf(unlisted);
   }
@@ -202,7 +200,7 @@ final class FakeMaster implements AutoCloseable {
     bad.clear();
   }
 
-  /** Waits until somebody was told that another one leads. */
+  /** Waits until a caller has been redirected to another leader. */
   void awaitRefusal() throws InterruptedException {
     var _ = await("a refusal", () -> refused > 0 ? refused : null);
   }

@@ -50,6 +50,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** A real chunk server's heartbeats, reports and tasks, against a fake master. */
 class MasterLinkTest {
   private static final int SLICE = BlockLayout.SLICE_BYTES;
   private static final long GROUP = 4;
@@ -182,7 +183,7 @@ class MasterLinkTest {
     }
   }
 
-  /** A store that cannot join a cluster, and says so only when told to. */
+  /** A store that blocks until the latch opens, and then fails to join the cluster. */
   private static BlockStore adopting(BlockStore store, CountDownLatch hung) {
     return Detour.of(
         store,
@@ -220,7 +221,7 @@ class MasterLinkTest {
                 })) {
       String address = "127.0.0.1:" + holder.address().getPort();
       try {
-        for (int i = 0; i < 2 * threads; i++) { // connections go to the threads in turn
+        for (int i = 0; i < 2 * threads; i++) { // assigned to threads round-robin
           RpcClient client = new RpcClient("test", Role.MASTER, own.retain(), RpcOptions.DEFAULT);
           clients.add(client);
           client.call(address, new MasterRequest.StatFs(), TestClient.LIMIT).close();
@@ -278,7 +279,7 @@ class MasterLinkTest {
     ChunkServer server = f.start(f.config("s1", 1));
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
-    long behind = f.master.taskId(); // on the thread on which the disk joins
+    long behind = f.master.taskId(); // queued behind the disk's join
     f.master.order("s1", new Task.Verify(behind, disk, List.of()));
     f.master.result(behind);
     f.stop(server);
@@ -419,7 +420,7 @@ class MasterLinkTest {
     assertEquals(ErrorCode.VERSION_GONE, e.code());
   }
 
-  /** Finds the block's bytes in the files of the disk and flips a bit of them. */
+  /** Flips a bit of the block in the disk's files. */
   private void damage(Path directory, ChunkServer server, long disk, BlockKey block)
       throws IOException {
     Damage.flipBit(

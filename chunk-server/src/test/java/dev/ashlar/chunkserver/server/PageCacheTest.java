@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class PageCacheTest {
   private final List<String> reads = new ArrayList<>();
 
-  /** Gives out at most 50 bytes at a time, and none of some. */
+  /** A file that returns at most 50 bytes per read, and cannot read one position. */
   private final class Disk extends PositionedChannel {
     private final long bad;
 
@@ -55,7 +55,7 @@ class PageCacheTest {
     assertEquals(List.of("100 to 150", "150 to 180"), reads);
   }
 
-  /** Its ends may be cached, as they share pages with what lies beside them. */
+  /** The ends of a range may be cached already, because they share pages with adjacent data. */
   @Test
   void anUnreadableMiddleIsFoundBeforeAnythingIsSent() {
     assertThrows(IOException.class, () -> PageCache.fill(new FileExtent(new Disk(140), 100, 80)));

@@ -49,10 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Rebuilds between real servers. All blocks of a chunk lie on the nine disks of one server; another
- * server makes the lost ones.
- */
+/** Rebuilds between real servers. One has all blocks of a chunk, and another rebuilds them. */
 class RebuildTest {
   private static final long GROUP = 3;
 
@@ -134,7 +131,7 @@ class RebuildTest {
       return task;
     }
 
-    /** The source that a rebuild of this index asks first. */
+    /** The first source that a rebuild of this index reads from. */
     int firstSource(int index) throws AshlarException {
       return RebuildPlan.of(
               new Task.Rebuild(
@@ -369,7 +366,7 @@ class RebuildTest {
     stored.assertRebuilt(0);
   }
 
-  /** It lies on a disk that is to be left, and the others can be read no more. */
+  /** The block is being moved off its disk, and too few other blocks remain to decode it. */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-3-2"})
   void aBlockWithoutEnoughOthersIsCopied(String text) throws Exception {
@@ -379,7 +376,7 @@ class RebuildTest {
     stored.assertRebuilt(0);
   }
 
-  /** One more block than the policy can spare has a bad slice, each another one. */
+  /** One block more than the policy tolerates is damaged, each in a different slice. */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-2-1", "xor-2-1", "rs-3-2"})
   void blockIsRebuiltFromIntactSlicesOfDamagedSources(String text) throws Exception {
@@ -398,7 +395,7 @@ class RebuildTest {
     stored.assertRebuilt(0);
   }
 
-  /** What is good of it may be all that there is. */
+  /** Its intact slices may be the only remaining copy of those bytes. */
   @Test
   void aDamagedBlockStaysUntilTheNewOneIsDurable() throws Exception {
     f.stop(target);
@@ -431,7 +428,7 @@ class RebuildTest {
                 : null);
   }
 
-  /** Most of its bytes are good, and may be what is needed to save another block. */
+  /** Most of its bytes are intact, and may be needed to rebuild another block. */
   @Test
   void damagedBlockIsKeptIfItCannotBeRebuilt() throws Exception {
     Stored stored = new Stored("rs-4-2", 1_000_000);
@@ -454,7 +451,7 @@ class RebuildTest {
             some[1]));
   }
 
-  /** The disk hangs while it is to drop a block, and nobody waits any longer. */
+  /** A deletion times out on a hung disk. It must not remove the rebuilt block later. */
   @Test
   void aDeletionThatOutlivedTheWaitForItTakesNoBlockThatCounts() throws Exception {
     f.stop(target);
@@ -494,10 +491,7 @@ class RebuildTest {
     assertTrue(f.master.result(verify).outcome().startsWith("CORRUPT"));
   }
 
-  /**
-   * A store that misreads its blocks while it hangs, and does then what is to be deleted when it is
-   * next asked to change something.
-   */
+  /** While it hangs, this store fails verification and defers deletions until its next change. */
   private static BlockStore hanging(
       BlockStore store, AtomicBoolean hangs, Queue<List<BlockKey>> held) {
     return Detour.answering(
@@ -571,7 +565,7 @@ class RebuildTest {
     }
   }
 
-  /** Answers what it has, but no reads past the first. */
+  /** Acts as a source that answers a stat and the first read, and never answers later reads. */
   private static void silence(
       RpcRequest request, int index, Stored stored, Queue<RpcRequest> held) {
     request.payload().release();

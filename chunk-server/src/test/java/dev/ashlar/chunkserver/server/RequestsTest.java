@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Block writes, reads and token checks on a real chunk server. */
 class RequestsTest {
   private static final int SLICE = BlockLayout.SLICE_BYTES;
   private static final long GROUP = 4;

@@ -61,7 +61,7 @@ final class ServerFixture implements AutoCloseable {
     return started(config, ChunkServer.start(config));
   }
 
-  /** The same, with disks that the server sees through something. */
+  /** Starts a server whose stores are wrapped by {@code view}. */
   ChunkServer start(ChunkServerConfig config, UnaryOperator<BlockStore> view)
       throws IOException, InterruptedException {
     ChunkServerEnvironment real = new RealChunkServerEnvironment();

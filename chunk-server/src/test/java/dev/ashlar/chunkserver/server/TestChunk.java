@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/** A chunk of random bytes, cut and encoded the way a writer does. */
+/** A chunk of random bytes, striped and encoded as a client would do it. */
 final class TestChunk {
   final Policy policy;
   final int length;

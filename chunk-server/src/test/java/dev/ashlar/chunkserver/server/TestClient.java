@@ -77,7 +77,7 @@ final class TestClient implements AutoCloseable {
     return Checksums.slices(ByteBuffer.wrap(bytes));
   }
 
-  /** The slices that cover a range; every one checked. */
+  /** Reads the slices that cover a range, and verifies their checksums. */
   byte[] read(
       ChunkServer server, long disk, BlockKey block, BlockToken token, long offset, int length)
       throws AshlarException {

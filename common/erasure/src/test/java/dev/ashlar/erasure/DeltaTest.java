@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** A parity delta has the effect of encoding anew. */
+/** Applying a parity delta gives the same result as encoding again. */
 class DeltaTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 
-/** Wrong arguments are refused in a sentence before a byte is written. */
+/** Invalid arguments are rejected with a clear message before anything is written. */
 class ErasureCodeArgumentsTest {
   private final ErasureCode code = ErasureCode.reedSolomon(2, 2);
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import org.junit.jupiter.api.Test;
 
+/** Arithmetic in GF(256), compared with its definition. */
 class GaloisTest {
   /** Multiplication of polynomials, reduced bit by bit. */
   private static int slow(int a, int b) {

@@ -8,7 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import org.junit.jupiter.api.Test;
 
-/** Whole stripes are encoded and decoded without making anything that must be collected. */
+/** Encoding and decoding whole stripes allocates nothing on the heap. */
 class GarbageTest {
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final int CELL = 4096;
@@ -37,14 +37,14 @@ class GarbageTest {
 
   private static void assertNone(Runnable stripe) {
     for (int i = 0; i < STRIPES; i++) {
-      stripe.run(); // makes what is kept between calls, of which other tests may have left several
+      stripe.run(); // fills the caches that are kept between calls
     }
     long before = THREADS.getCurrentThreadAllocatedBytes();
     for (int i = 0; i < STRIPES; i++) {
       stripe.run();
     }
     long each = (THREADS.getCurrentThreadAllocatedBytes() - before) / STRIPES;
-    // What loading classes makes once is allowed for.
+    // The limit allows for one-time allocations by class loading.
     assertTrue(each < 100, () -> each + " bytes of garbage a stripe");
   }
 

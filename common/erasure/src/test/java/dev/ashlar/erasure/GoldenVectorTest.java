@@ -18,7 +18,7 @@ import java.util.Objects;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Parity equals, byte for byte, what Backblaze's JavaReedSolomon makes. */
+/** Parity is byte for byte the same as that of Backblaze's JavaReedSolomon. */
 class GoldenVectorTest {
   private static final int LENGTH = 1041;
 

@@ -8,7 +8,7 @@ import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Every kernel makes the bytes that the definition says, for every length, offset and shape. */
+/** Every kernel matches the byte-by-byte definition, for every length, offset and shape. */
 class KernelEqualityTest {
   private static final int LONGEST = 1100;
   private static final int PRODUCTS = 25;
@@ -97,11 +97,11 @@ class KernelEqualityTest {
 
   private static Matrix coefficients(int rows, int columns, Random random) {
     boolean ones = random.nextInt(6) == 0;
-    int bits = random.nextBoolean() ? 0xff : random.nextInt(256); // some that none of them has
+    int bits = random.nextBoolean() ? 0xff : random.nextInt(256); // may clear bits in all
     return Matrix.of(rows, columns, (r, c) -> ones ? 1 : random.nextInt(256) & bits);
   }
 
-  /** The definition, byte by byte. */
+  /** Compares the outputs with the byte-by-byte definition of the product. */
   private static void assertProduct(
       Product product, MemorySegment[] from, byte[][] before, MemorySegment[] to, int length) {
     byte[][] in = new byte[from.length][];

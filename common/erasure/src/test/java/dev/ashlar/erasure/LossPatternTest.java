@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Every loss a small code tolerates is rebuilt, whatever part of it is wanted. */
+/** Every loss pattern that a small code tolerates is rebuilt, in whole or in part. */
 class LossPatternTest {
   private static final int LENGTH = 300;
 
@@ -59,10 +59,7 @@ class LossPatternTest {
     return whole;
   }
 
-  /**
-   * Wants a random part of what was lost, and also hides the shards that are neither present nor
-   * wanted.
-   */
+  /** Rebuilds a random subset of the lost shards, and passes null for the other lost ones. */
   private static void rebuild(
       ErasureCode code, Shards shards, MemorySegment[] whole, int lost, Random random) {
     @Nullable MemorySegment[] seen = new @Nullable MemorySegment[whole.length];

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+/** The Reed-Solomon coding matrix, and matrix inversion in GF(256). */
 class MatrixTest {
   private static void assertIdentity(Matrix matrix) {
     for (int r = 0; r < matrix.rows(); r++) {
@@ -15,7 +16,7 @@ class MatrixTest {
     }
   }
 
-  /** Rows written down from Backblaze's own matrix. */
+  /** The expected rows come from Backblaze's matrix. */
   @Test
   void reedSolomonRows() {
     int[][] fourTwo = {{0x1b, 0x1c, 0x12, 0x14}, {0x1c, 0x1b, 0x14, 0x12}};

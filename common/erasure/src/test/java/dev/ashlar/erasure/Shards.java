@@ -7,10 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/**
- * Makes shards with guard bytes around them, so that a kernel that writes beyond its length is
- * seen.
- */
+/** Allocates shards between guard bytes, to detect a kernel that writes out of bounds. */
 final class Shards {
   private static final int GUARD = 256;
   private static final byte GUARD_BYTE = (byte) 0xA5;

@@ -7,9 +7,7 @@ import java.lang.foreign.ValueLayout;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/**
- * The plan of one stripe serves the next only if nothing differs, though the arrays are the same.
- */
+/** A cached decoding plan is not reused after the caller changes its arrays in place. */
 class SolvedLossTest {
   private final ErasureCode code = ErasureCode.reedSolomon(2, 2);
 

@@ -10,7 +10,7 @@ import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** One wrong bit is found wherever it is. */
+/** Verification detects a single flipped bit at any position. */
 class VerifyTest {
   private static final int LENGTH = 40_001;
 

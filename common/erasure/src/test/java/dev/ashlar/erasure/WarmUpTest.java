@@ -17,10 +17,7 @@ import java.util.List;
 import jdk.incubator.vector.ByteVector;
 import org.junit.jupiter.api.Test;
 
-/**
- * Work begins on the scalar kernel, and leaves it only for a kernel that was seen to be right and
- * fast.
- */
+/** Encoding starts on the scalar kernel, and switches only to one that proved correct and fast. */
 class WarmUpTest {
   private static final Product PRODUCT =
       new Product(Matrix.of(2, 4, (t, s) -> 29 + 47 * s + t), false);

@@ -23,12 +23,12 @@ import org.lmdbjava.DbiFlags;
 import org.lmdbjava.Env;
 import org.lmdbjava.EnvFlags;
 
-/** Page numbers of a damaged file, which nothing may be believed of. */
+/** Reading a damaged LMDB file, whose page numbers cannot be trusted. */
 class LmdbFileTest {
-  /** Of the root of the main table in each of the first two pages, behind the free table's. */
+  /** The offset of the main table's root in each meta page, after that of the free table. */
   private static final int ROOT_AT = 16 + 24 + 48 + 40;
 
-  /** A value that has pages of its own. */
+  /** The key of a value that is stored in overflow pages. */
   private static final int LONG_KEY = 0x41424344;
 
   private static final int LONG_BYTES = 10_000;
@@ -80,7 +80,7 @@ class LmdbFileTest {
     damaged(page);
   }
 
-  /** The end of such a value would lie behind the largest number there is. */
+  /** With the largest page numbers, the end of the value would overflow a long. */
   @ParameterizedTest
   @ValueSource(longs = {Long.MAX_VALUE, Long.MAX_VALUE - 1, Integer.MAX_VALUE, 1})
   void impossibleOverflowPageNumberIsDamage(long page) throws IOException {

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** The arithmetic against a model that places one byte after the other. */
+/** Compares the layout arithmetic with a model that walks over the chunk. */
 class BlockLayoutTest {
   private static final String[] POLICIES = {
     "rs-6-3", "rs-1-1-16k", "xor-3-1-16k", "mirror-3", "rs-4-2-32k", "mirror-1-16k", "rs-2-0-16k"

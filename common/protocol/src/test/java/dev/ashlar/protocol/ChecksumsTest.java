@@ -80,7 +80,7 @@ class ChecksumsTest {
         Checksums.digest(new BlockKey(1, 1, 1), 7), Checksums.digest(new BlockKey(1, 1, 1), 8));
   }
 
-  /** Disks keep these numbers: they must never change. */
+  /** These checksums are stored on disk, so they must never change. */
   @Test
   void numbersAreTheseForEver() {
     assertEquals(0x99C4F211, Checksums.root(new int[] {0x01020304, -1}, 2, 20_000));

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.testing.Fuzz;
 import org.junit.jupiter.api.Test;
 
-/** Policies as anybody may write them: one that is read, or a sentence. */
+/** Fuzzes the policy parser: any text is either parsed or rejected with a message. */
 class TextFuzzTest {
   private static final String[] GOOD = {"rs-6-3", "xor-2-1", "mirror-3", "rs-12-4-64k-1024k"};
   private static final String LETTERS = "rsxomi-0123456789k \u0130\u0000";

@@ -17,6 +17,7 @@ import java.lang.reflect.Proxy;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** How the leader assigns maintenance jobs to workers, and tracks their failures. */
 class JobBoardTest {
   private long seconds = 1;
 

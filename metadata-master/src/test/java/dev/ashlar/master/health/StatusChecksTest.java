@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.Test;
 
-/** The reasons and log lines for states of a mirror-2 cluster with servers s1, s2, ... */
+/** Health reasons and log lines for a mirror-2 cluster with servers s1, s2, ... */
 final class StatusChecksTest {
   private static final long GIB = 1L << 30;
 

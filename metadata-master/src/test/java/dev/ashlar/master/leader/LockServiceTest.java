@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** When locks end, under wrong clocks, failovers and outages. Time passes in steps of an hour. */
+/** When snapshot locks expire under wrong clocks, failovers and outages, in steps of an hour. */
 class LockServiceTest {
   private static final long HOUR = 3_600_000;
   private static final long DAY = 24 * HOUR;

@@ -21,7 +21,7 @@ final class PauseDetectorTest {
     assertEquals(60 * SECOND, pulse.takePausedNs());
   }
 
-  /** Else servers that are gone would count as alive for as long as duties take long. */
+  /** Otherwise, dead servers would count as alive for as long as the leader's duties are slow. */
   @Test
   void slowWorkDoesNotCountAsAPause() {
     PauseDetector pulse = new PauseDetector(() -> now);

@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.util.AwaitForSignal;
 import org.junit.jupiter.api.Test;
 
-/** Ours in place of the library's. */
+/** Ashlar's replacement for the Ratis class of this name must not lose signals. */
 final class AwaitForSignalTest {
   private final AwaitForSignal signal = new AwaitForSignal("test");
 
@@ -23,7 +23,7 @@ final class AwaitForSignalTest {
     signal.await();
   }
 
-  /** Whatever moment the other one is in. */
+  /** Two threads signal each other in turn, to cover many interleavings. */
   @Test
   void noneOfManyIsLost() throws Exception {
     AwaitForSignal back = new AwaitForSignal("back");

@@ -12,6 +12,7 @@ import org.apache.ratis.util.AtomicFileOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Concurrent writes of the Raft member list must not interfere. */
 class MemberListWriteTest {
   @Test
   void twoWritersTakeTurns(@TempDir Path dir) throws Exception {

@@ -30,8 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Bytes of entries, replies, votes, promises, log files and stores, changed and random: read, or
- * refused by the exception that says so, in bounded time and memory.
+ * Fuzzes entries, replies, votes, acknowledgement files, log files and stores. Each must be parsed
+ * or rejected with the expected exception, in bounded time and memory.
  */
 final class RaftFuzzTest {
   private static final String STORE = "data.mdb";
@@ -98,7 +98,7 @@ final class RaftFuzzTest {
         });
   }
 
-  /** The newer of the two places of a file that was just begun. */
+  /** Returns the newer of the two slots of a new acknowledgement file. */
   private static byte[] promises(Path dir) throws IOException {
     try (AcknowledgementFile promises = AcknowledgementFile.open(dir)) {
       promises.begin("fuzz", 77, dir, _ -> {});
@@ -115,7 +115,7 @@ final class RaftFuzzTest {
     return promises;
   }
 
-  /** A store of some levels, with a value that has pages of its own, and with free pages. */
+  /** Returns a store file with a multi-level tree, overflow pages and free pages. */
   private static byte[] store(Path dir) throws IOException {
     try (LmdbStore store = new LmdbStore(dir, 1 << 20)) {
       for (int round = 0; round < 3; round++) {

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Who gets a vote. Masters are identities here, and asking is a method call. */
+/** Which masters become voters. Masters are plain identities here, and RPCs are method calls. */
 final class ClusterBootstrapTest {
   private static final List<Peer> THREE =
       List.of(
@@ -85,7 +85,7 @@ final class ClusterBootstrapTest {
         attempt("m2").founders().stream().map(MasterIdentity.Founder::name).toList());
   }
 
-  /** Else the leader may not know a master that is lost, and nobody can replace it. */
+  /** Otherwise, the leader might not know a lost master, which then could not be replaced. */
   @Test
   void everyFounderKnowsAllOthers() throws Exception {
     formAll();

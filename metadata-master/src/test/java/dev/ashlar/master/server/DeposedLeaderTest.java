@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** What a leader says after others elected a new one, when it does not know that yet. */
+/** The replies of a leader that does not know yet that it has been replaced. */
 final class DeposedLeaderTest {
   private final MemoryStore store = new MemoryStore();
   private boolean deposed;
@@ -34,7 +34,7 @@ final class DeposedLeaderTest {
         }
       };
 
-  /** The directory may have been made by its successor, and acknowledged. */
+  /** Its successor may have created the directory and acknowledged that. */
   @Test
   void deposedLeaderDoesNotRefuseOnStaleState() throws Exception {
     Metadata metadata = new Metadata(log, store, RealWorld.INSTANCE);

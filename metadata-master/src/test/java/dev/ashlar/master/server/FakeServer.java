@@ -14,10 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/**
- * A chunk server as the master sees it: one disk, and heartbeats when the test says so. Takes tasks
- * and does nothing.
- */
+/** A fake chunk server with one disk. It sends heartbeats on demand, and only records its tasks. */
 public final class FakeServer {
   private static final long CAPACITY = 1L << 40;
 
@@ -71,7 +68,7 @@ public final class FakeServer {
     return o;
   }
 
-  /** All tasks of one kind end like this. */
+  /** Finishes all tasks of one kind with this outcome. */
   void end(Class<? extends Task> kind, String outcome) {
     tasks.stream()
         .filter(kind::isInstance)
@@ -79,7 +76,7 @@ public final class FakeServer {
     tasks.removeIf(kind::isInstance);
   }
 
-  /** All tasks are done. */
+  /** Finishes all tasks successfully. */
   void finishTasks() {
     tasks.forEach(t -> results.add(new TaskResult(t.id(), "", 1)));
     tasks.clear();

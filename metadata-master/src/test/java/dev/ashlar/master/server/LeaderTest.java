@@ -36,7 +36,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The leader's duties on one real master, with chunk servers that are only heartbeats. */
+/** The leader's duties on one real master, with fake chunk servers. */
 final class LeaderTest {
   private static final int[] ROOTS = {11, 11};
 
@@ -63,7 +63,7 @@ final class LeaderTest {
     boolean holds() throws AshlarException;
   }
 
-  /** Waits while all servers heartbeat but the silent one. */
+  /** Waits for a condition while all servers except the silent one send heartbeats. */
   private void await(String what, Condition condition) {
     TestCluster.await(
         what,
@@ -115,7 +115,7 @@ final class LeaderTest {
     return s.tasks.stream().filter(type::isInstance).map(type::cast);
   }
 
-  /** It is replaced all the time, also between the looks that an answer takes. */
+  /** The file is replaced continually, even between the lookups of a single request. */
   @Test
   void aNameThatAlwaysHasAFileIsNeverFoundWithoutOne() throws Exception {
     TestCluster.Client client = c.new Client(9);
@@ -186,8 +186,8 @@ final class LeaderTest {
   }
 
   /**
-   * A pack without files stays as long as somebody reads one of them. Pins run out in this test, so
-   * a slow machine may need a few tries to see it.
+   * A pack stays while one of its deleted files is being read. Pins expire quickly in this test, so
+   * a slow machine may need several attempts.
    */
   @Test
   void aReaderOfAPackedFileKeepsThePack() throws Exception {
@@ -217,7 +217,7 @@ final class LeaderTest {
         .anyMatch(b -> b.chunk() == p.chunk());
   }
 
-  /** A file of this name, alone in a pack. */
+  /** Creates a file that is alone in its pack. */
   private static ChunkPlace packed(TestCluster.Client client, String name) throws AshlarException {
     MasterReply.Opened o = staged(client);
     ChunkPlace p = o.chunks().getFirst();
@@ -352,7 +352,7 @@ final class LeaderTest {
     assertEquals(1, status().rebuild().doneBlocks());
   }
 
-  /** Until it ended nobody else would be asked for the same block, for minutes. */
+  /** Otherwise, the block would not be assigned to another server for minutes. */
   @Test
   void aRebuildEndsWhenItsServerFallsSilent() throws Exception {
     c.close();
@@ -403,7 +403,7 @@ final class LeaderTest {
     assertEquals(1, status().rebuild().doneBlocks());
   }
 
-  /** A committed chunk, and the server of its first block, which says that it has another. */
+  /** A committed chunk, and the server of its first block, which reports a differing digest. */
   private final class Differing {
     final ChunkPlace chunk;
     final FakeServer server;
@@ -424,7 +424,7 @@ final class LeaderTest {
           c.call(new MasterRequest.BlockDigests(server.name, server.disk, other));
     }
 
-    /** What the master wants deleted of one block. */
+    /** Reports one block, and returns the blocks that the master wants deleted. */
     List<BlockKey> report(long number, BlockKey block) throws Exception {
       return report(number, block, 0, 0);
     }
@@ -453,8 +453,8 @@ final class LeaderTest {
   }
 
   /**
-   * A network may deliver a report twice, or late. What it names may have been dropped since, on
-   * the word of its first delivery, so it must not count as there.
+   * A report may arrive twice or late. The verdict on its first delivery may have deleted its
+   * blocks, so they must not count as present.
    */
   @Test
   void replayedReportIsIgnored() throws Exception {
@@ -481,9 +481,7 @@ final class LeaderTest {
     assertEquals(List.of(), d.report(number, garbage, next, 0), "it comes again");
   }
 
-  /**
-   * A report repeats the disk's index, which still has a block that the same disk called damaged.
-   */
+  /** A report comes from the disk's index, which still lists a block that was found damaged. */
   @Test
   void aMissingBlockThatIsReportedCountsOnceItWasVerified() throws Exception {
     Differing d = new Differing();
@@ -502,7 +500,7 @@ final class LeaderTest {
     d.report(d.digests().number(), block);
     await("another verification", () -> verified(s, block));
     assertEquals(1, status().redundancy().missingBlocks());
-    s.bad.add(bad); // met by the scrub after the verification has passed the block
+    s.bad.add(bad); // found by the scrub after the verification passed the block
     s.end(Task.Verify.class, "");
     s.beat(c);
 

@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** The thread that begins terms and does a leader's duties. */
+/** The thread that starts leader terms and runs the leader's duties. */
 final class LeadershipMonitorTest {
   private final MemoryStore store = new MemoryStore();
   private final AtomicInteger asked = new AtomicInteger();
   private volatile long term = 1;
 
-  /** Its members are asked for by the duties only. */
+  /** Only the duties call members(), so its calls count their rounds. */
   private final LocalReplicator log =
       new LocalReplicator(store, 1_000_000_000L) {
         @Override
@@ -33,7 +33,7 @@ final class LeadershipMonitorTest {
         }
       };
 
-  /** Else it would answer as a leader, and heal nothing; and never lead again. */
+  /** If the thread died, the leader would serve requests but never heal. */
   @Test
   void anErrorEndsNoDuties() {
     Peer me = new Peer("m1", "r:1", "c:1");

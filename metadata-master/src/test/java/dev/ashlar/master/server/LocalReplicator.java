@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** A log of one that applies at once, on the caller's thread. */
+/** A single-member log that applies each command at once, on the caller's thread. */
 public class LocalReplicator implements Replicator {
   private final KeyValueStore store;
   private final StateApplier applier = new StateApplier();

@@ -18,7 +18,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** What administrators ask for, with members that only a list knows. */
+/** Membership commands of administrators, against a fake member list. */
 final class MasterAdministrationTest {
   private final MemoryStore store = new MemoryStore();
   private final List<String> members = new ArrayList<>(List.of("m1", "m2", "m3"));
@@ -56,7 +56,7 @@ final class MasterAdministrationTest {
     return metadata.read(txn -> Roster.find(txn, name));
   }
 
-  /** The leader may never have heard it. */
+  /** The leader may never have heard from the lost master. */
   @Test
   void lostMasterWithoutARecordedIncarnationIsReplaced() throws Exception {
     run("replace-master", "m3", "m4", "h:4", "c:4");

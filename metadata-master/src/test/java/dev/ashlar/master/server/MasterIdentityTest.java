@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A damaged file never makes a master think that it is another one. */
+/** A damaged identity file never yields a different identity. */
 final class MasterIdentityTest {
   @TempDir Path dir;
 

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * A master in a process of its own, for tests that stop or kill it. Arguments: its name, the root
- * of the directories, then name, Raft address and client address of each master.
+ * A master in its own process, for tests that stop or kill it. Arguments: its name, the root of the
+ * directories, then name, Raft address and client address of each master.
  */
 final class MasterProcess {
   private MasterProcess() {}

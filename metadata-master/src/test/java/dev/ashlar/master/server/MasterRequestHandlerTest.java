@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Who is answered while others wait. */
+/** Slow requests of one kind must not delay those of another. */
 final class MasterRequestHandlerTest {
   private static final int MORE_THAN_THREADS = 100;
 
@@ -65,7 +65,7 @@ final class MasterRequestHandlerTest {
     }
   }
 
-  /** After an election all disks are compared at once, while leases end after seconds. */
+  /** After an election, all disks are compared at once, and leases expire within seconds. */
   @Test
   void comparingDisksKeepsNoLeaseWaiting() throws Exception {
     MemoryStore store = new MemoryStore();

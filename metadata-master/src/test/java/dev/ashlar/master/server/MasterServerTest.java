@@ -86,7 +86,7 @@ final class MasterServerTest {
     }
   }
 
-  /** Past the end of the store no master could apply anything, nor start again. */
+  /** If the store filled up completely, no master could apply entries or restart. */
   @Test
   void fullStoreStillAcceptsDeletions() throws Exception {
     try (TestCluster c = new TestCluster(dir, 1, t -> with(t, "raft", withMap(2 << 20)))) {
@@ -127,7 +127,7 @@ final class MasterServerTest {
         s.acceptTornEnd());
   }
 
-  /** Should one without room lead again, it hands over a minute after the last time. */
+  /** A full master that is elected again waits a minute after its last handover. */
   private static final Duration HANDED_ROUND = Duration.ofMinutes(3);
 
   @Test
@@ -137,7 +137,7 @@ final class MasterServerTest {
         new TestCluster(dir, 3, t -> t.name().equals("m3") ? t : with(t, "raft", small))) {
       TestCluster.Client client = c.new Client(7);
       long inode = client.mkdir("a");
-      for (int i = 0; i < 650; i++) { // a MiB more than the others take
+      for (int i = 0; i < 650; i++) { // 1 MiB more than m1 and m2 can hold
         Command more = new Command.SetXattr(inode, "user." + i, new byte[8000], false, false);
         TestCluster.await("room for more", HANDED_ROUND, () -> hadRoom(client, more));
       }
@@ -156,7 +156,7 @@ final class MasterServerTest {
     }
   }
 
-  /** Who waited for it would not find the master that leads. */
+  /** A client that waited for it would not find the leader. */
   @Test
   void oneThatStartsSendsCallersOn() throws Exception {
     try (TestCluster c = new TestCluster(dir, 0, t -> t)) {
@@ -188,7 +188,7 @@ final class MasterServerTest {
     }
   }
 
-  /** Another may not know yet that the name had a vote, which an empty directory must not get. */
+  /** A follower may not know yet that the name has voted, and must not admit a wiped master. */
   @Test
   void onlyTheLeaderLetsAMasterJoin() throws Exception {
     try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
@@ -229,7 +229,7 @@ final class MasterServerTest {
     }
   }
 
-  /** A majority of those that remain must agree, or nothing is ever decided again. */
+  /** A majority of the remaining masters must be up, or nothing could commit again. */
   @Test
   void noMasterIsRemovedWhileTheOthersAreTooFew() throws Exception {
     try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
@@ -252,8 +252,7 @@ final class MasterServerTest {
   }
 
   /**
-   * Who is away knows only the old members and votes for no new one: with the leader lost there
-   * would be none again.
+   * The absent master would not vote for the new one, so losing the leader would end the quorum.
    */
   @Test
   void runningMasterIsNotReplacedWhileAnotherIsDown() throws Exception {

@@ -33,9 +33,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A leader is stopped with a signal, the others elect a new one that acknowledges a newer value,
- * and reads that reached the old one in between are let loose: none may return the old value. The
- * library's own reads fail this.
+ * Pauses a leader with SIGSTOP until its successor has acknowledged a newer value, and then resumes
+ * it with reads pending. None may return the old value. Ratis's own reads fail this.
  */
 @Tag("slow")
 final class StaleReadTest {
@@ -96,7 +95,7 @@ final class StaleReadTest {
     }
   }
 
-  /** The answer of whoever leads, other than {@code but}. */
+  /** Retries the request on all masters except {@code but} until one answers. */
   private Message decided(MasterRequest request, String but) {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     AshlarException last = null;

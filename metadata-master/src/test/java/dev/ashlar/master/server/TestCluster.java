@@ -38,7 +38,7 @@ final class TestCluster implements AutoCloseable {
   private static final Duration CALL = Duration.ofSeconds(5);
   private static final int SEGMENT = 1 << 20;
 
-  /** Quick elections, small files. */
+  /** Settings for quick elections and small files. */
   static final RaftSettings SETTINGS =
       new RaftSettings(
           Duration.ofMillis(600),
@@ -69,7 +69,7 @@ final class TestCluster implements AutoCloseable {
     awaitStarted();
   }
 
-  /** Gives a new master addresses. */
+  /** Allocates addresses for a new master. */
   Peer name(String master) throws IOException {
     Peer p = new Peer(master, "127.0.0.1:" + Ports.free(), "127.0.0.1:" + Ports.free());
     peers.put(master, p);
@@ -182,14 +182,14 @@ final class TestCluster implements AutoCloseable {
     }
   }
 
-  /** One request to one master. */
+  /** Sends one request to one master. */
   Message ask(String master, MasterRequest request) throws AshlarException {
     try (RpcReply reply = rpc.call(peer(master).clientAddress(), request, CALL)) {
       return reply.message();
     }
   }
 
-  /** The request to whoever leads, again until it is decided. */
+  /** Sends a request to the leader, and retries until it has an outcome. */
   Message call(MasterRequest request) throws AshlarException {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     AshlarException last = null;

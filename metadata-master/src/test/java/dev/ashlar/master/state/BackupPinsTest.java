@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Which chunks the pin of a backup keeps. */
+/** Which chunks a backup's pin protects from deletion. */
 class BackupPinsTest {
   private static final long HOUR_NS = Duration.ofHours(1).toNanos();
 

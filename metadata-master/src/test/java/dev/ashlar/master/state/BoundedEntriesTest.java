@@ -47,7 +47,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Each kind of command, on far more rows than one entry may touch. */
+/** Runs each kind of command on far more rows than one log entry may touch. */
 final class BoundedEntriesTest {
   private static final int BUDGET = 16;
   private static final int MAX_ROWS = 1_000;
@@ -61,7 +61,7 @@ final class BoundedEntriesTest {
   private Opened file;
   private long inode;
 
-  /** One unit, doubled by clones. */
+  /** Creates a file of one unit, and doubles it repeatedly with clones. */
   @BeforeEach
   void createFile() {
     x.upgradeToSteps(BUDGET);
@@ -112,7 +112,7 @@ final class BoundedEntriesTest {
     return LongStream.generate(() -> unit[0]).limit(EXTENTS).toArray();
   }
 
-  /** Applies the first entries of a command that takes more. */
+  /** Applies only the first entries of a multi-entry command. */
   private ClientCommand begin(Command command, int steps) {
     ClientCommand entry = w.numbered(StateFixture.CLIENT, command);
     assertEquals(Continuations.UNFINISHED, w.step(entry));

@@ -53,7 +53,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands whose walks multiply the depth of the tree by files, names or snapshots. */
+/** Commands whose cost is the tree's depth times the number of files, names or snapshots. */
 final class BoundedWalksTest {
   private static final int BUDGET = 16;
   private static final int MAX_ROWS = 6_000;
@@ -125,7 +125,7 @@ final class BoundedWalksTest {
     }
   }
 
-  /** Records the logs of the newest level into a directory. Those of a released level are final. */
+  /** Records the newest level's logs into a directory. Never record a released level again. */
   public static void main(String[] args) throws IOException {
     Map<String, Consumer<BoundedWalksTest>> histories =
         Map.of(
@@ -267,7 +267,7 @@ final class BoundedWalksTest {
     assertEquals(ErrorCode.CONFLICT, outcomes.getLast().refusal().code());
   }
 
-  /** A file with a name in each of many deep directories. */
+  /** Creates a file with a hard link in each of many deep directories. */
   private Opened linkedFile() {
     Opened file = w.create(deep, "f");
     for (long directory : directories(deep)) {

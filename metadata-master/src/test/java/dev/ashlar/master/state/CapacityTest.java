@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The figures of df, compared with what can be written. */
+/** Compares the capacity that df reports with the amount that can be written. */
 final class CapacityTest {
   private static final long MIB = 1 << 20;
 

@@ -22,7 +22,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Random commands on the content of files, and what they should answer. */
+/** Random commands on file content, with their expected replies. */
 final class ContentActions {
   private final HistoryRun run;
 
@@ -177,7 +177,7 @@ final class ContentActions {
     Message reply =
         run.client(client, new Command.Commit(inode, epoch, chunks, size, 8, name, release));
     if (reply instanceof Failure e && e.code() == ErrorCode.CONFLICT && !lengths.isEmpty()) {
-      return reply; // replacements left it too few blocks: judged by the record of blocks
+      return reply; // too few blocks after replacements; DiskRecord checks this
     }
     run.expect(code, reply);
     if (code == null && n != null) {

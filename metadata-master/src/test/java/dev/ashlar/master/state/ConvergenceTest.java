@@ -109,7 +109,7 @@ final class ConvergenceTest {
     return c;
   }
 
-  /** Tries every way to divide the blocks among the hosts. */
+  /** Finds the lowest cost by trying every way to divide the blocks among the hosts. */
   private static long leastCost(Topology t, List<String> hosts, List<Long> chosen, int width) {
     if (hosts.isEmpty()) {
       return chosen.size() == width ? cost(t, chosen) : Long.MAX_VALUE;

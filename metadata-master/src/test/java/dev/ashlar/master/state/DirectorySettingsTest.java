@@ -17,7 +17,7 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A directory takes its settings with it, so removing it needs the right to change them. */
+/** Removing a directory removes its settings, so it needs the right to change them. */
 class DirectorySettingsTest {
   private static final long SENDER = 7;
   private static final int OWNER = 1000;

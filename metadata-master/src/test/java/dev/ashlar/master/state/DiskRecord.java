@@ -23,20 +23,20 @@ import java.util.Random;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What disks really hold, and what was handed out and deleted: the judge of the masks. */
+/** Tracks which blocks were allocated, stored and deleted, to verify the block masks. */
 final class DiskRecord {
   private final Policy policy;
   private final Set<DeletionKey> handedOut = new HashSet<>();
   private final Set<DeletionKey> deleted = new HashSet<>();
   private final Set<Copy> copies = new HashSet<>();
 
-  /** Blocks being written, by the one whose bytes they share. */
+  /** Maps a block to the unsealed blocks that share its bytes. */
   private final Map<Copy, Set<Copy>> sharing = new HashMap<>();
 
-  /** Blocks that share bytes which were not good. */
+  /** Blocks that share lost or damaged bytes. */
   private final Set<Copy> spoilt = new HashSet<>();
 
-  /** A block that is truly on a disk. */
+  /** A block on a particular disk. */
   record Copy(BlockKey block, long disk) {}
 
   DiskRecord(Policy policy) {
@@ -55,7 +55,7 @@ final class DiskRecord {
     copies.add(new Copy(new BlockKey(chunk, version, index), disk));
   }
 
-  /** A writer got a place for the next version, which shares bytes with {@code base}. */
+  /** Records the allocation of a version that shares bytes with {@code base}. */
   void shares(long chunk, long version, long base, int index, long disk) {
     Copy from = new Copy(new BlockKey(chunk, base, index), disk);
     Copy to = new Copy(new BlockKey(chunk, version, index), disk);
@@ -65,14 +65,14 @@ final class DiskRecord {
     }
   }
 
-  /** A writer sealed a block: it is good if what it shares is. */
+  /** Records a sealed block. It is intact only if its shared bytes are. */
   void sealed(long chunk, long version, int index, long disk) {
     if (!spoilt.contains(new Copy(new BlockKey(chunk, version, index), disk))) {
       has(chunk, version, index, disk);
     }
   }
 
-  /** Takes any one block from its disk, null if there is none. */
+  /** Removes a random block from its disk and returns it, or null if there is none. */
   @Nullable Copy loseAny(Random random) {
     List<Copy> all =
         copies.stream()
@@ -91,7 +91,7 @@ final class DiskRecord {
     return copies.contains(new Copy(new BlockKey(row.chunk(), row.version(), index), disk));
   }
 
-  /** What the masks promise must truly be there. */
+  /** Asserts that every block that the masks list as present exists. */
   void checkBlocks(ReadTxn txn) {
     Tables t = new Tables(txn);
     for (ChunkRow row : Invariants.committedChunks(t)) {
@@ -107,7 +107,7 @@ final class DiskRecord {
     }
   }
 
-  /** Deletions are exactly what was handed out, is not named any more, and was not deleted yet. */
+  /** Asserts that exactly the allocated, unreferenced and undeleted versions await deletion. */
   void checkDeletions(ReadTxn txn) {
     Set<DeletionKey> queued = new HashSet<>();
     new Tables(txn)

@@ -48,7 +48,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Random histories that start at level 1 and migrate, against an array per file version. */
+/** Random histories that start at level 1 and migrate, compared with an array per file version. */
 final class ExtentHistoryTest {
   private static final int STEPS = 300;
   private static final int UPGRADE_STEP = 50;
@@ -122,7 +122,7 @@ final class ExtentHistoryTest {
     }
   }
 
-  /** Records the log of a level, given with the file name. That of a released level is final. */
+  /** Records the log of a level into a file. Never record a released level again. */
   public static void main(String[] args) throws IOException {
     ExtentHistoryTest test = new ExtentHistoryTest();
     test.w.state = new MetadataState(BUDGET);

@@ -70,7 +70,7 @@ final class ExtentWorld implements AutoCloseable {
     w.raiseLevel(FeatureLevel.LATEST);
   }
 
-  /** Leaves it to the test to count the files for quotas and snapshots. */
+  /** Upgrades without counting the files for quotas and snapshots, which the test must do. */
   void upgradeToSteps(int budget) {
     w.state = new MetadataState(budget);
     StateFixture.done(w.apply(new ContentLogCommand.RaiseLevel(FeatureLevel.LATEST)));
@@ -139,7 +139,7 @@ final class ExtentWorld implements AutoCloseable {
         Allocation.NONE);
   }
 
-  /** The commit of the one file that the chunks are staged under. */
+  /** Builds the commit of the single file under which the chunks are staged. */
   static CommitFiles commit(
       MasterReply.Opened file,
       long size,
@@ -158,7 +158,7 @@ final class ExtentWorld implements AutoCloseable {
         Allocation.NONE);
   }
 
-  /** The commit of a pack whose chunk, in slot 0, has these units. */
+  /** Builds the commit of a pack whose chunk, in slot 0, has these units. */
   CommitFiles pack(long[] units, CommitFiles.File... files) {
     MasterReply.Opened staging = stage(1);
     return new CommitFiles(
@@ -193,7 +193,7 @@ final class ExtentWorld implements AutoCloseable {
                 inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, ExtentRequest.MAX_LIMIT, 0)));
   }
 
-  /** Reads a version of so many units, in pages of {@code limit} extents. */
+  /** Reads {@code units} units of a version, in pages of {@code limit} extents. */
   long[] read(long inode, long version, int units, int limit) {
     long[] content = new long[units];
     for (long offset = 0; offset < Long.MAX_VALUE; ) {

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.security.IdentityRole;
 import org.junit.jupiter.api.Test;
 
+/** The feature level that a command requires. */
 final class FeatureGateTest {
   private static int levelWithCredentials(Command command) {
     return FeatureGate.neededLevel(

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What the planner does about losses, with a worker that always succeeds. */
+/** How the planner heals lost blocks, with a worker that always succeeds. */
 final class HealingPlannerTest {
   private static final long ROOT = Attr.ROOT;
 
@@ -72,7 +72,7 @@ final class HealingPlannerTest {
     }
   }
 
-  /** Plans, proposes and works until there is nothing to do; returns the last plan. */
+  /** Plans, applies and rebuilds until nothing is left to do. Returns the last plan. */
   private Plan heal(StateFixture w) {
     for (int round = 0; round < 50; round++) {
       Plan p = plan(w, 1000);
@@ -164,7 +164,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.chunk(f, 2).missing());
   }
 
-  /** Right after an election nobody was heard yet. */
+  /** Right after an election, no server has sent a heartbeat yet. */
   @Test
   void aNewLeaderTakesNoSilenceForALoss() {
     StateFixture w = cluster("rs-3-2", 7);
@@ -197,7 +197,7 @@ final class HealingPlannerTest {
     assertTrue(Arrays.stream(w.group(1).members()).anyMatch(d -> d == 300));
   }
 
-  /** Where a chunk is lost, the replacement of its disks never ends. */
+  /** The replacements in a group with a lost chunk never finish. */
   @Test
   void lostChunksKeepNoOthersCrowded() {
     StateFixture w = new StateFixture(new MemoryStore(), "mirror-2");
@@ -214,7 +214,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.topology().crowded(w.group(crowded)));
   }
 
-  /** A move is for comfort: it must not take a block's place from a disk that has room for it. */
+  /** A move only improves the spread, so it must not target a disk that it would fill. */
   @Test
   void crowdedBlocksMoveOnlyToADiskWithRoomForAll() {
     StateFixture w = new StateFixture(new MemoryStore(), "rs-3-2");
@@ -234,7 +234,7 @@ final class HealingPlannerTest {
     assertTrue(w.group(1).has(300));
   }
 
-  /** To ask which disk could take a block reserves nothing there. */
+  /** Looking for a candidate disk must not reserve space on it. */
   @Test
   void groupsThatCannotBeSpreadKeepNoOtherCrowded() {
     StateFixture w = new StateFixture(new MemoryStore(), "rs-3-2");
@@ -251,7 +251,7 @@ final class HealingPlannerTest {
     assertEquals(1, w.topology().crowded(w.group(last)));
   }
 
-  /** Two blocks with a bad slice each, at different offsets: every byte is there. */
+  /** Two blocks have a bad slice each, at different offsets, so every byte is recoverable. */
   @Test
   void partlyDamagedBlocksAreReadAndRebuiltTogether() {
     StateFixture w = cluster("xor-2-1", 3);
@@ -289,7 +289,7 @@ final class HealingPlannerTest {
     assertArrayEquals(new long[] {100, 101, 102}, tasks.getFirst().sources());
   }
 
-  /** One copy of a block is on the disk that takes a lost one's place, and has a bad slice, too. */
+  /** The copy on the replacement disk is damaged too, but still serves as a source. */
   @Test
   void aDamagedCopyOnAReplacementHelpsToo() {
     StateFixture w = cluster("mirror-2", 3);
@@ -330,10 +330,7 @@ final class HealingPlannerTest {
     assertTrue(tasks.isEmpty());
   }
 
-  /**
-   * What was written while the member was away lies only on the replacement: it is copied back
-   * before the replacement is let go.
-   */
+  /** Blocks written during the member's absence are copied back before the replacement ends. */
   @Test
   void returningMemberGetsItsMissingBlocksFirst() {
     StateFixture w = cluster("rs-3-2", 6);
@@ -365,10 +362,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.chunk(g, 0).missing());
   }
 
-  /**
-   * What it comes back with was not looked at: nothing that is proven is given up for it, and
-   * reading from it saves the others.
-   */
+  /** Its blocks are unverified, so the replacement continues. The member serves as a source. */
   @Test
   void aMemberThatFailedCancelsNothingWhenItReturns() {
     StateFixture w = cluster("rs-3-2", 6);
@@ -386,7 +380,7 @@ final class HealingPlannerTest {
     assertEquals(102, tasks.get(0).sources()[2]);
   }
 
-  /** The same if it was only silent at first, and was seen to have failed later. */
+  /** The same holds if the member was silent at first, and reported as failed later. */
   @Test
   void aMemberThatFailsAfterItWasSilentCancelsNothingEither() {
     StateFixture w = cluster("rs-3-2", 6);
@@ -403,8 +397,8 @@ final class HealingPlannerTest {
   }
 
   /**
-   * Its only copy of a lost chunk is no reason to wait for a disk that is gone. If its server
-   * burned down, nobody will ever say more than that it is silent.
+   * The planner must not wait for a vanished replacement just because it has a block of a lost
+   * chunk. A destroyed server is never reported as anything but silent.
    */
   @ParameterizedTest
   @EnumSource(names = {"LOST", "DOWN"})
@@ -443,7 +437,7 @@ final class HealingPlannerTest {
     assertEquals(100, tasks.getFirst().sources()[0]);
   }
 
-  /** Else two disks that are nearly full would be filled and emptied in turn, for ever. */
+  /** Otherwise, two nearly full disks would be filled and emptied in turn forever. */
   @Test
   void aFullReplacementIsLeftOnlyForADiskWithRoomForAll() {
     StateFixture w = cluster("rs-3-2", 7);
@@ -461,7 +455,7 @@ final class HealingPlannerTest {
     assertEquals(other, w.group(1).members()[1]);
   }
 
-  /** It cannot be given what it missed, so all it has goes to the replacement. */
+  /** The member has no space for the blocks that it missed, so the replacement takes over. */
   @Test
   void aMemberThatReturnsWithoutRoomIsMovedToItsReplacement() {
     StateFixture w = cluster("rs-3-2", 6);
@@ -476,7 +470,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.chunk(g, 0).missing());
   }
 
-  /** The same when the replacement is lost meanwhile, with the only copy of what it got. */
+  /** As above, but the replacement is lost meanwhile, with the only copy of its blocks. */
   @Test
   void aMemberThatReturnsWithoutRoomFindsAnotherReplacement() {
     StateFixture w = cluster("rs-3-2", 7);
@@ -524,7 +518,7 @@ final class HealingPlannerTest {
     assertNotEquals(102, w.group(1).members()[2]);
   }
 
-  /** Its server is being restarted: nothing else would have all those blocks that soon. */
+  /** Its server is probably restarting, which is faster than rebuilding on another disk. */
   @Test
   void aReplacementThatFallsSilentIsWaitedFor() {
     StateFixture w = cluster("mirror-2", 4);
@@ -541,7 +535,7 @@ final class HealingPlannerTest {
     assertEquals(1, plan(w, 10).tasks().size());
   }
 
-  /** Else the disks of a fairly full cluster would be filled for good by one that was away. */
+  /** Otherwise, one temporary absence could permanently fill the disks of a fairly full cluster. */
   @Test
   void aReplacementThatIsFullEndsWhenTheMemberIsBack() {
     StateFixture w = cluster("mirror-2", 3);
@@ -556,7 +550,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.group(1).replacements()[1]);
   }
 
-  /** What was written since lies only there, and the member may not have room for all of it. */
+  /** Newer blocks exist only on the replacement, and the member may lack space for them all. */
   @Test
   void lastCopiesOnAFullReplacementAreCopiedBackBeforeItIsDropped() {
     StateFixture w = cluster("mirror-2", 3);
@@ -577,7 +571,7 @@ final class HealingPlannerTest {
     assertEquals(0, w.group(1).replacements()[1]);
   }
 
-  /** There is one copy left, and it lies on the replacement: copied is made, too. */
+  /** The only remaining copy is on the replacement, so it must be copied instead of decoded. */
   @Test
   void lastCopyOnAReplacementIsCopiedEvenIfItCannotBeDecoded() {
     StateFixture w = cluster("mirror-2", 3);
@@ -592,7 +586,7 @@ final class HealingPlannerTest {
     assertEquals(6, heal(w).totals().whole());
   }
 
-  /** Else both would fill it and leave it in turn, for ever. */
+  /** Otherwise, both groups would fill the other disk and leave it in turn forever. */
   @Test
   void onlyAsManyGroupsLeaveAFullReplacementAsAnotherDiskHasRoomFor() {
     StateFixture w = cluster("rs-3-2", 7);
@@ -610,7 +604,7 @@ final class HealingPlannerTest {
     assertEquals(106, w.group(1).replacements()[1] + w.group(2).replacements()[1] - 105);
   }
 
-  /** Nothing could take its place, and it may return with what it has. */
+  /** No disk could take its place, and it may return with its blocks. */
   @Test
   void aSilentReplacementIsKeptIfThereIsNoOtherDisk() {
     StateFixture w = cluster("mirror-2", 3);
@@ -624,7 +618,7 @@ final class HealingPlannerTest {
     }
   }
 
-  /** Most blocks have to be made anyway: chunks at their last tolerated loss do not wait for it. */
+  /** Most blocks must be rebuilt anyway, so chunks without spare redundancy do not wait for it. */
   @Test
   void aSilentReplacementThatHasLittleKeepsNoEndangeredChunkWaiting() {
     StateFixture w = cluster("mirror-2", 4);
@@ -735,8 +729,8 @@ final class HealingPlannerTest {
   }
 
   /**
-   * As when masters reach a new server, and other chunk servers do not: every rebuild there fails,
-   * and is wanted again at once. Its blocks are more than the backlog can hold, and more urgent.
+   * Models a new server that masters reach but chunk servers do not. Its rebuilds fail and are
+   * retried at once. They are more urgent than the others, and would fill the backlog.
    */
   @Test
   void aDiskOnWhichAllRebuildsFailHoldsUpNoOther() {
@@ -805,7 +799,7 @@ final class HealingPlannerTest {
         .forEach(g -> assertEquals(0, Arrays.stream(g.replacements()).sum()));
   }
 
-  /** A new leader has heard nobody yet, and a switch may restart. */
+  /** Silence may only mean that the leader is new, or that a switch is restarting. */
   @Test
   void chunksOnSilentDisksAreNotLost() {
     StateFixture w = cluster("rs-3-2", 5);

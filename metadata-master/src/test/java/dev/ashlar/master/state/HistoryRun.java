@@ -21,7 +21,7 @@ import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/** What a random history has sent so far, what it knows, and whom it may pick next. */
+/** The shared state of a random history: its model, past commands, and candidates for new ones. */
 final class HistoryRun {
   static final Policy POLICY = Policy.parse("rs-3-2");
   private static final long[] CLIENTS = {11, -12};
@@ -36,7 +36,7 @@ final class HistoryRun {
   final List<ClientCommand> unacked = new ArrayList<>();
   private final Map<ClientCommand, Message> replies = new HashMap<>();
 
-  /** What was handed out, by "chunk version". */
+  /** The allocated chunk locations, keyed by "chunk version". */
   final Map<String, ChunkPlace> places = new HashMap<>();
 
   final DiskRecord disks = new DiskRecord(POLICY);
@@ -80,7 +80,7 @@ final class HistoryRun {
     return reply;
   }
 
-  /** A repeated command is answered as before and does nothing. */
+  /** Repeats a command, which must get the same reply and have no effect. */
   Message again() {
     if (unacked.isEmpty()) {
       return new MasterReply.Done();

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import org.junit.jupiter.api.Test;
 
+/** Detecting metadata that was rolled back to an older copy. */
 final class HistoryTableTest {
   private static void apply(MemoryStore store, LogCommand command) {
     try (WriteTxn txn = store.write()) {

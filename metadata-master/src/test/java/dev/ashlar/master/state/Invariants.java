@@ -44,7 +44,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What must hold of the tables between any two commands. */
+/** The invariants of the metadata tables between any two commands. */
 final class Invariants {
   private final Tables t;
   private final Map<Long, InodeRow> inodes = new TreeMap<>();
@@ -297,7 +297,7 @@ final class Invariants {
     assertEquals(packs, t.keys(Table.PACKS.key(), Integer.MAX_VALUE).size());
   }
 
-  /** Every (group, chunk, version) that a file or a writer names. */
+  /** Returns every (group, chunk, version) that a file or a writer references. */
   static Set<DeletionKey> live(ReadTxn txn) {
     Tables t = new Tables(txn);
     Set<DeletionKey> live = new HashSet<>();

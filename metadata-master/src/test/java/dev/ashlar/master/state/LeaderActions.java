@@ -13,7 +13,7 @@ import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a leading master proposes by itself, at random. */
+/** Random commands of the kind that a leader proposes on its own. */
 final class LeaderActions {
   private final HistoryRun run;
 
@@ -63,7 +63,7 @@ final class LeaderActions {
     return reply;
   }
 
-  /** Mostly one that is being replaced. */
+  /** Picks a block index, preferably one that is being replaced. */
   int anyIndex(GroupRow g) {
     int index = run.random.nextInt(HistoryRun.POLICY.width());
     for (int i = 0; i < HistoryRun.POLICY.width() && g.replacements()[index] == 0; i++) {
@@ -94,10 +94,7 @@ final class LeaderActions {
     };
   }
 
-  /**
-   * Mostly what a worker would do: everything that is owed to one target. Sometimes nonsense, which
-   * must do no harm.
-   */
+  /** Usually reports one target's missing blocks as rebuilt, and sometimes harmless nonsense. */
   Message rebuild() {
     GroupRow g = run.one.group(1 + run.random.nextInt(2));
     int index = anyIndex(g);

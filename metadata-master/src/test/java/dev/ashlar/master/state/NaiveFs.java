@@ -9,10 +9,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A file system in maps, written as plainly as can be, to judge the state machine by. Null as an
- * answer means success.
- */
+/** A simple in-memory file system, the model for the state machine. Null results mean success. */
 final class NaiveFs {
   static final class Node {
     final FileType type;
@@ -24,7 +21,7 @@ final class NaiveFs {
     /** Chunk and version of each staged one. */
     final TreeMap<Integer, String> staged = new TreeMap<>();
 
-    /** Where its first bytes are, if in a pack. */
+    /** The location of the file's first bytes, if they are in a pack. */
     @Nullable SliceRow slice;
 
     final TreeMap<String, String> xattrs = new TreeMap<>();
@@ -257,7 +254,7 @@ final class NaiveFs {
     n.size = size;
   }
 
-  /** Packs without files are gone. */
+  /** Removes the packs that have no files. */
   void dropEmptyPacks() {
     nodes
         .entrySet()
@@ -267,7 +264,7 @@ final class NaiveFs {
                     .allMatch(n -> n.slice == null || n.slice.pack() != e.getKey()));
   }
 
-  /** Why a staged file cannot get this name. */
+  /** Returns the error of linking a staged file under this name, or null if it is allowed. */
   @Nullable ErrorCode linkable(long parent, String name, boolean replace) {
     ErrorCode e = dir(parent);
     Node there = at(parent, name);
@@ -277,7 +274,7 @@ final class NaiveFs {
     return e;
   }
 
-  /** Takes the place of what has the name. */
+  /** Links the inode under this name, replacing any existing entry. */
   void replace(long parent, String name, long inode) {
     if (at(parent, name) != null) {
       take(parent, name);

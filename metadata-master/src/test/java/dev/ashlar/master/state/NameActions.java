@@ -7,7 +7,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 
-/** Random commands on names, and what they should answer. */
+/** Random namespace commands, with their expected replies. */
 final class NameActions {
   private final HistoryRun run;
 

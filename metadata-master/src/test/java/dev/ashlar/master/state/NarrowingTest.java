@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** The choice of a narrower erasure code while too few disks are writable. */
 class NarrowingTest {
   private static Optional<String> choice(PlannedCluster c) {
     return Narrowing.choose(new Placement(c.topology(), c.view()), c.world.policy)
@@ -71,7 +72,7 @@ class NarrowingTest {
     assertEquals(Optional.empty(), choice(c));
   }
 
-  /** Each outage needs whole groups on the remaining hosts, and finds those of the last one. */
+  /** Each outage needs complete groups on the remaining hosts, and reuses earlier ones. */
   @Test
   void narrowGroupsAreWholeInEveryOutageAndAreReused() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("rs-6-3", 3, 3);

@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** Random packs of small files, and what the master should answer. */
+/** Random packs of small files, with their expected replies. */
 final class PackActions {
   private final HistoryRun run;
   private final ContentActions content;
@@ -26,7 +26,7 @@ final class PackActions {
     this.content = content;
   }
 
-  /** Small files, and moves of some that are packed already, some of them nonsense. */
+  /** Commits a pack of new files and of moves from other packs, some of them invalid. */
   Message commitPack() {
     List<Long> able =
         run.model.nodes.keySet().stream()
@@ -82,7 +82,7 @@ final class PackActions {
                 run.random.nextBoolean(),
                 content.groups(1)));
     if (reply instanceof Failure e && e.code() == ErrorCode.CONFLICT) {
-      return reply; // as in a commit
+      return reply; // too few blocks after replacements; DiskRecord checks this
     }
     run.expect(code, reply);
     if (reply instanceof MasterReply.Packed packed) {

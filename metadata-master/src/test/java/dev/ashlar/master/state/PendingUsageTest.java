@@ -44,7 +44,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** What counts against a quota besides the files of its tree, and when it stops counting. */
+/** Usage that counts against a quota besides the tree's files, and when it is released. */
 class PendingUsageTest {
   private static final String POLICY = "mirror-2-16k-16k";
   private static final long CHUNK = 16 << 10;

@@ -48,7 +48,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Permissions and limits as the state machine and the queries decide them. */
+/** Permission checks and credential limits in the state machine and its queries. */
 class PermissionsTest {
   private static final Caller ROOT = new Caller("root", 0, 0, "/", "");
   private static final Caller ALICE = new Caller("alice", 1000, 100, "/", "");
@@ -396,7 +396,7 @@ class PermissionsTest {
     }
   }
 
-  /** Entries as tag, permissions and id. */
+  /** Encodes an ACL from triples of tag, permissions and id. */
   private static byte[] acl(int... entries) {
     return new Acl(
             IntStream.range(0, entries.length / 3)

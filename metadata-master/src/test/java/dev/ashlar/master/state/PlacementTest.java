@@ -25,7 +25,7 @@ import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** Which disks make groups, and which groups get chunks. */
+/** How disks form placement groups, and how chunks are assigned to groups. */
 final class PlacementTest {
   private static final Policy RS = Policy.parse("rs-6-3");
 

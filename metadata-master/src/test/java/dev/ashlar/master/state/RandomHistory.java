@@ -9,7 +9,7 @@ import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
 
-/** One random history: what is sent, what the answer should be, and what follows from it. */
+/** One random history: sends commands, checks their replies, and updates the model. */
 final class RandomHistory {
   private final HistoryRun run;
   private final NameActions names;
@@ -29,7 +29,7 @@ final class RandomHistory {
     leader = new LeaderActions(run);
   }
 
-  /** What was sent last. */
+  /** Returns the last command sent. */
   @Nullable Object last() {
     return run.last;
   }

@@ -11,9 +11,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Long random histories of commands, judged step by step by {@link NaiveFs}, by {@link Invariants},
- * by a second replica on another kind of store, and by a record of which disk really got which
- * block. A failure names its seed; put it into the list of the first test to run it alone.
+ * Long random command histories, checked at each step against {@link NaiveFs}, {@link Invariants},
+ * a second replica on another kind of store, and {@link DiskRecord}. To repeat a failure, add its
+ * seed to the list of the first test.
  */
 final class RandomHistoryTest {
   @TempDir Path dir;

@@ -21,7 +21,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Snapshots of a directory into which a transfer is running, and of those around it. */
+/** Snapshots of a directory that is receiving a transfer, and of the directories around it. */
 final class ReceiveFenceTest {
   private final ExtentWorld x = new ExtentWorld(new MemoryStore());
   private final StateFixture w = x.w;

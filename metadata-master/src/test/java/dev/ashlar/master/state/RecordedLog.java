@@ -87,7 +87,7 @@ final class RecordedLog {
     return (int) crc.getValue();
   }
 
-  /** The components that level 4 has. */
+  /** This reply as of level 4, without later components. */
   @Tag(3011)
   record FilesCommitted(
       List<MasterReply.PackedOutcome> outcomes,

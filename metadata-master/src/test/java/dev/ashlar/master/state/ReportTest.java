@@ -123,7 +123,7 @@ final class ReportTest {
     assertEquals(List.of(new BlockKey(c, 1, 2)), absent(c, 0));
   }
 
-  /** A disk that was given up came back, and what took its place is gone as well. */
+  /** A replaced disk returns with a block, and the block's current disk is lost too. */
   @Test
   void misplacedBlockIsKeptIfItsChunkNeedsIt() {
     long f = w.file(Attr.ROOT, "f", 1, 1);
@@ -232,7 +232,7 @@ final class ReportTest {
     return w.query(FixedChunkQueries::new, q -> q.scanFiles(asked, view, StateFixture.TOKENS));
   }
 
-  /** Its chunks in one answer would exceed what an answer may hold. */
+  /** All its chunks together would exceed the size limit of a reply. */
   @Test
   void aLargeFileIsScannedInParts() {
     long before = w.file(Attr.ROOT, "before", 2, 1);

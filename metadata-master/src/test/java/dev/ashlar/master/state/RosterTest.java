@@ -5,10 +5,9 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** The replicated list of masters. */
 final class RosterTest {
-  /**
-   * What is pasted by mistake must not end all masters at the entry that has it, at every start.
-   */
+  /** An overlong name must not crash every master whenever its log entry is applied. */
   @Test
   void overlongNameMatchesNoMaster(@TempDir Path dir) {
     try (StateFixture w = new StateFixture(StoreKind.LMDB.open(dir), "mirror-1")) {

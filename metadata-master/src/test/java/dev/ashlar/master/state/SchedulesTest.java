@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Snapshot schedules in the state machine. */
 class SchedulesTest {
   private final StateFixture w = new StateFixture(new MemoryStore(), "rs-2-1").withGroup();
   private final long home = w.mkdir(Attr.ROOT, "home");

@@ -16,7 +16,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import org.junit.jupiter.api.Test;
 
-/** Exactly-once, and what happens to clients that go. */
+/** Exactly-once execution of commands, and the cleanup of closed and expired sessions. */
 final class SessionTest {
   private final StateFixture w = new StateFixture(new MemoryStore(), "rs-3-2").withGroup();
 
@@ -61,7 +61,7 @@ final class SessionTest {
     StateFixture.opened(send(2, 1, new Command.Stage(1, 0600, 0, 0, "", 1, new long[] {1})));
   }
 
-  /** A leader without room cannot know whether a command was done already. */
+  /** A full leader cannot know at proposal time whether a command was already applied. */
   @Test
   void noSpaceDoesNotRefuseAnAppliedCommand() {
     Command a = new Command.Mkdir(1, "a", 0755, 0, 0);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The masters cannot verify a relocation, so only their own may move bytes that others read. */
+/** Masters cannot verify a relocation, so only their own credentials may move shared data. */
 class SharedDataGuardTest {
   enum Sender {
     USER(1000, "/home", IdentityRole.CLIENT),
@@ -46,46 +46,46 @@ class SharedDataGuardTest {
     }
   }
 
-  private final ExtentWorld x = new ExtentWorld(new MemoryStore());
-  private final StateFixture w = x.w;
+  private final ExtentWorld extents = new ExtentWorld(new MemoryStore());
+  private final StateFixture fixture = extents.w;
   private long home;
   private Opened file;
 
   private void start(int level) {
-    w.raiseLevel(level);
-    home = w.mkdir(Attr.ROOT, "home");
+    fixture.raiseLevel(level);
+    home = fixture.mkdir(Attr.ROOT, "home");
     file = create("ledger");
     write(file);
   }
 
   private Opened create(String name) {
-    return StateFixture.opened(w.ask(new Command.Create(home, name, 0644, 1000, 1000, true, "")));
+    return StateFixture.opened(fixture.ask(new Command.Create(home, name, 0644, 1000, 1000, true, "")));
   }
 
   private void write(Opened target) {
-    var chunk = x.write(target, MIRROR, 0, x.units(1));
-    x.ask(
+    var chunk = extents.write(target, MIRROR, 0, extents.units(1));
+    extents.ask(
         ExtentReply.Committed.class,
         ExtentWorld.commit(target, UNIT, List.of(chunk), List.of(new Edit(0, UNIT, 0, 0))));
   }
 
   private void snapshot(long directory) {
-    x.ask(
+    extents.ask(
         TreeReply.SnapshotPage.class, new TreeCommand.CreateSnapshot(directory, "s", 1, false, 0));
   }
 
-  /** Prepares a relocation of the file's present bytes. */
+  /** Prepares a relocation of the file's current bytes. */
   private Relocate relocation(Sender sender) {
-    w.session = 7;
-    w.identify(7, new Caller("sender", sender.uid, sender.uid, sender.path, ""), sender.role);
-    w.open(7);
-    Relocate relocate = x.compact(file.attr().inode(), 0);
-    w.session = StateFixture.CLIENT;
+    fixture.session = 7;
+    fixture.identify(7, new Caller("sender", sender.uid, sender.uid, sender.path, ""), sender.role);
+    fixture.open(7);
+    Relocate relocate = extents.compact(file.attr().inode(), 0);
+    fixture.session = StateFixture.CLIENT;
     return relocate;
   }
 
   private long moved(Relocate relocate) {
-    return ((ExtentReply.Relocated) w.client(7, relocate)).bytes();
+    return ((ExtentReply.Relocated) fixture.client(7, relocate)).bytes();
   }
 
   @ParameterizedTest
@@ -111,7 +111,7 @@ class SharedDataGuardTest {
     start(FeatureLevel.LATEST);
     snapshot(home);
     Relocate relocate = relocation(sender);
-    StateFixture.done(w.ask(new Command.Unlink(home, "ledger")));
+    StateFixture.done(fixture.ask(new Command.Unlink(home, "ledger")));
     assertEquals(sender.mayMoveShared(), moved(relocate));
   }
 
@@ -119,11 +119,11 @@ class SharedDataGuardTest {
   @EnumSource
   void fileThatLeftASnapshottedTreeStaysProtected(Sender sender) {
     start(FeatureLevel.LATEST);
-    long old = w.mkdir(Attr.ROOT, "old");
-    StateFixture.done(w.ask(new Command.Rename(home, "ledger", old, "ledger", false, false)));
+    long old = fixture.mkdir(Attr.ROOT, "old");
+    StateFixture.done(fixture.ask(new Command.Rename(home, "ledger", old, "ledger", false, false)));
     snapshot(old);
-    StateFixture.done(w.ask(new Command.Rename(old, "ledger", home, "ledger", false, false)));
-    snapshot(w.mkdir(Attr.ROOT, "elsewhere"));
+    StateFixture.done(fixture.ask(new Command.Rename(old, "ledger", home, "ledger", false, false)));
+    snapshot(fixture.mkdir(Attr.ROOT, "elsewhere"));
     assertEquals(sender.mayMoveShared(), moved(relocation(sender)));
   }
 
@@ -132,7 +132,7 @@ class SharedDataGuardTest {
   void clonedBytesMoveOnlyForAMaster(Sender sender) {
     start(FeatureLevel.LATEST);
     Opened copy = create("copy");
-    x.ask(
+    extents.ask(
         ExtentReply.Cloned.class,
         new ExtentCommand.CloneRange(
             copy.attr().inode(),
@@ -161,18 +161,19 @@ class SharedDataGuardTest {
     start(FeatureLevel.LATEST);
     for (long size = UNIT; size < 8 * UNIT; size *= 2) {
       long inode = file.attr().inode();
-      w.ask(
+      fixture.ask(
           new ExtentCommand.CloneRange(
               inode, file.epoch(), size, inode, ExtentCommand.LATEST, 0, size, true));
     }
-    w.state = new MetadataState(2);
+    int entryBudget = 2;
+    fixture.state = new MetadataState(entryBudget);
     assertEquals(8 * sender.mayMoveShared(), moved(relocation(sender)));
   }
 
   @Test
   void snapshotOfAnotherTreeDoesNotHoldTheFile() {
     start(FeatureLevel.LATEST);
-    snapshot(w.mkdir(Attr.ROOT, "elsewhere"));
+    snapshot(fixture.mkdir(Attr.ROOT, "elsewhere"));
     assertEquals(UNIT, moved(relocation(Sender.USER)));
   }
 

@@ -46,7 +46,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** What the masters refuse while a snapshot is locked or held. */
+/** The commands that are refused while a snapshot is locked or held. */
 class SnapshotLocksTest {
   private static final long DAY = 86_400_000;
   private static final long TENANT = 7;

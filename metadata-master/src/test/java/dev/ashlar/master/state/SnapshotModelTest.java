@@ -387,7 +387,7 @@ class SnapshotModelTest {
     }
   }
 
-  /** Afterwards only files that the tree or a snapshot has may be left. */
+  /** Reclaims everything. Only files in the tree or in a snapshot may remain. */
   private void reclaim() {
     w.settle();
     x.reclaim();

@@ -18,11 +18,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The whole state as text, and against the model. */
+/** Dumps the whole state as text, and compares it with the model. */
 final class StateDump {
   private StateDump() {}
 
-  /** The state is what the model says. */
+  /** Asserts that the state equals the model. */
   static void mustEqual(NaiveFs model, ReadTxn txn) {
     NamespaceQueries q = new NamespaceQueries(txn);
     Tables t = new Tables(txn);
@@ -62,7 +62,7 @@ final class StateDump {
     });
   }
 
-  /** Everything but what a refused command may leave: its reply, its session, the time. */
+  /** Dumps the state without the parts that a refused command changes: reply, session and time. */
   static String effects(StateFixture one) {
     Map<String, String> rows = rows(one);
     ClusterRow c = one.tables(Tables::cluster);
@@ -78,7 +78,7 @@ final class StateDump {
     return HexFormat.of().formatHex(table.key());
   }
 
-  /** All of it. */
+  /** Dumps the whole state. */
   static String dump(StateFixture w) {
     return rows(w).toString();
   }

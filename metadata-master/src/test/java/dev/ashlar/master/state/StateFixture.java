@@ -57,7 +57,7 @@ final class StateFixture implements AutoCloseable {
   final Policy policy;
   long nowNs = 1_000_000_000L;
 
-  /** The client that {@link #ask} speaks for. */
+  /** The session that {@link #ask} uses. */
   long session = CLIENT;
 
   /** The most rows that one entry has touched. */
@@ -99,10 +99,7 @@ final class StateFixture implements AutoCloseable {
     senders.put(client, command -> new AccessCommand.Authenticated(caller, command, role));
   }
 
-  /**
-   * Servers s0, s1, ... with disks 100, 101, ...: one disk each, and one group over the first of
-   * them.
-   */
+  /** Adds servers s0, s1, ... with disks 100, 101, ..., and one group on the first disks. */
   StateFixture withGroup() {
     servers(policy.width(), 1);
     group(firstDisks());
@@ -141,7 +138,7 @@ final class StateFixture implements AutoCloseable {
     return reply;
   }
 
-  /** Drops the extents that no file has any more, as the leader does while nobody reads. */
+  /** Drops unreferenced extents, as the leader does when no reader pins them. */
   void reclaim() {
     ReclaimPlanner planner = new ReclaimPlanner(new ReadPins(0, () -> nowNs));
     for (List<LogCommand> plan = tables(planner::plan);
@@ -214,7 +211,7 @@ final class StateFixture implements AutoCloseable {
     return attr(ask(new Command.Mkdir(parent, name, 0755, 0, 0))).inode();
   }
 
-  /** A closed, empty file. */
+  /** Creates a closed, empty file. */
   long touch(long parent, String name) {
     MasterReply.Opened o = create(parent, name);
     done(ask(new Command.ReleaseLease(o.attr().inode(), o.epoch())));
@@ -234,7 +231,7 @@ final class StateFixture implements AutoCloseable {
                 o.attr().inode(), o.epoch(), first, count, fresh, new long[0], groups)));
   }
 
-  /** What a writer says that reached all its places but those in {@code lost}. */
+  /** Returns a writer's result with all blocks sealed, except those in the mask {@code lost}. */
   CommittedChunk sealed(ChunkPlace p, long length, long lost) {
     long member = 0;
     long replacement = 0;

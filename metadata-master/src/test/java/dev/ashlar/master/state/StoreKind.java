@@ -5,7 +5,7 @@ import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.MemoryStore;
 import java.nio.file.Path;
 
-/** What a test runs on. */
+/** The store implementations that tests run on. */
 enum StoreKind {
   MEMORY,
   LMDB;

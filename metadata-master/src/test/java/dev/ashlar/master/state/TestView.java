@@ -6,7 +6,7 @@ import dev.ashlar.protocol.BlockKey;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Who is alive, as a test wants it: every disk up and half empty unless said otherwise. */
+/** Disk health and free space as set by a test. By default, every disk is up and half empty. */
 final class TestView implements ClusterView {
   static final DiskView UP = view(0, Health.UP, 1L << 39);
 

@@ -137,7 +137,7 @@ final class WriterTest {
     assertEquals(0, w.query(SessionQueries::new, q -> q.leases()).size());
   }
 
-  /** It was durable there when it was written, and is lost by the time of the commit. */
+  /** The block was durable when it was written, but its disk failed before the commit. */
   @Test
   void blocksOnAFailedDiskDoNotCount() {
     MasterReply.Opened o = w.create(ROOT, "f");
@@ -150,7 +150,7 @@ final class WriterTest {
     assertEquals(1, w.chunk(o.attr().inode(), 0).missing());
   }
 
-  /** Each next version lacks a block that the last one lacks, and comes before that is rebuilt. */
+  /** With frequent appends, each version would inherit the missing block before its rebuild. */
   @Test
   void degradedChunkIsPeriodicallyRewrittenOnAppend() {
     MasterReply.Opened o = w.create(ROOT, "f");
@@ -268,7 +268,7 @@ final class WriterTest {
     assertEquals(0, w.chunk(o.attr().inode(), 0).missing());
   }
 
-  /** What a server found out about a block where it was written. */
+  /** Reports a block on its original disk as rebuilt or as missing. */
   private void report(ChunkPlace p, int index, boolean good) {
     List<LogCommand.DiskBlock> block =
         List.of(
@@ -485,7 +485,7 @@ final class WriterTest {
     assertFalse(w.chunk(o.attr().inode(), 2).missing() != 0);
   }
 
-  /** In one command it would keep all masters from everything else for seconds. */
+  /** Dropping it in one command would block all masters for seconds. */
   @Test
   void aLargeFileIsDroppedLittleByLittle() {
     useFixedChunks();

@@ -120,7 +120,7 @@ final class LmdbStoreTest {
     assertFalse(LmdbStore.trusted(dir.resolve("none")));
   }
 
-  /** The files of a store that is open are what a killed process leaves behind. */
+  /** A copy of an open store's files is the same as the state after a kill. */
   @Test
   void aKilledProcessLosesNothingBeforeTheCheckpoint() throws IOException {
     try (LmdbStore store = open()) {
@@ -187,7 +187,7 @@ final class LmdbStoreTest {
     assertThrows(StoreException.class, this::open);
   }
 
-  /** LMDB goes on behind the last page that it knows, and calls the store full if it cannot. */
+  /** LMDB allocates after its last page number, so a wrong one would make the store look full. */
   @Test
   void aWrongNumberOfPagesIsNoticed() throws IOException {
     try (LmdbStore store = open()) {

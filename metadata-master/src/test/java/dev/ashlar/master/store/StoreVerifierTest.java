@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A store that is not verified yet gives the right answer or none. */
+/** While it is still being verified, a store returns correct answers or fails. */
 final class StoreVerifierTest {
   private static final long MAP = 1L << 30;
   private static final int PAGE = 4096;
@@ -59,7 +59,7 @@ final class StoreVerifierTest {
     return Files.readAllBytes(live().resolve("data.mdb"));
   }
 
-  /** Mostly hits what has no checksum: page headers, node offsets, child numbers and separators. */
+  /** Mostly corrupts unchecksummed parts: page headers, node offsets, child numbers, separators. */
   private void harm(byte[] file) {
     ByteBuffer bytes = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
     boolean branch = random.nextBoolean();

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The store behaves like a sorted map, wherever its checkpoints fall. */
 final class WriteBufferTest {
-  /** Makes a buffer of 64 KiB. */
+  /** This map size gives a write buffer of 64 KiB. */
   private static final long MAP = 4 << 20;
 
   @TempDir Path dir;
@@ -138,7 +138,7 @@ final class WriteBufferTest {
     }
   }
 
-  /** Release 0.3.0 deletes a store without the file boot, and so cannot leave ours half written. */
+  /** Release 0.3.0 deletes a store without the "boot" file, so it cannot corrupt a newer one. */
   @Test
   void aStoreOfAnOlderReleaseIsTakenOverOnlyWithinItsBoot() throws IOException {
     new LmdbStore(dir, MAP).close();

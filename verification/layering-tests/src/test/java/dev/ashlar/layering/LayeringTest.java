@@ -98,13 +98,13 @@ class LayeringTest {
 
   @ArchTest static final ArchRule SIMULATION_DOES_NOT_USE_TORTURE = never(SIMULATION, TORTURE);
 
-  /** It sees servers from outside only: as processes. */
+  /** Torture treats servers as black-box processes. */
   @ArchTest
   static final ArchRule TORTURE_IS_A_CLIENT = never(TORTURE, MASTER, CHUNK_SERVER, SIMULATION);
 
   /**
-   * The state machine and the planners are deterministic: time, chance, threads and files come from
-   * outside.
+   * The state machine and the planners are deterministic: time, randomness, threads and files are
+   * injected.
    */
   @ArchTest
   static final ArchRule MASTER_CORE_IS_PURE =

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The links of the manual lead somewhere, and its index has every page. */
+/** Every link in the manual resolves, and the index lists every page. */
 class ManualTest {
   private static final Path DOCS = SourceTree.ROOT.resolve("docs");
   private static final Pattern LINK = Pattern.compile("]\\(([^):#]*)(?:#([^)]*))?\\)");

@@ -37,7 +37,7 @@ public final class Ports {
         "None of " + COUNT + " ports from " + reservation.getLocalPort() + " on is free");
   }
 
-  /** Returns the first of so many unused ports in a row. */
+  /** Returns the first of {@code count} consecutive unused ports. */
   static synchronized int consecutive(int count) throws IOException {
     int first = free();
     for (int tries = 0, length = 1; tries < 2 * COUNT; tries++) {

@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Content for blocks, and waiting for answers. */
+/** Helpers that generate, write and read blocks, and wait for results. */
 public final class Bytes {
   static final long GROUP = 7;
 
@@ -35,7 +35,7 @@ public final class Bytes {
     return bytes;
   }
 
-  /** Large ones lie on pages, as those do that come over the network. */
+  /** Copies into a direct buffer. Large buffers are page-aligned, like network payloads. */
   public static ByteBuffer direct(byte[] bytes) {
     int unit = bytes.length < DirectAppender.UNCOPIED_BYTES ? 1 : DirectAppender.PAGE;
     return ByteBuffer.allocateDirect(bytes.length + 2 * unit).alignedSlice(unit).put(bytes).flip();
@@ -68,10 +68,7 @@ public final class Bytes {
     put(store, key, 1, 0, 0, whole, 1 << 20);
   }
 
-  /**
-   * Reads a range through its extents and checks every slice. What the store has in memory must be
-   * the same.
-   */
+  /** Reads a range and verifies every slice. A cached read must return the same bytes. */
   static byte[] read(BlockStore store, BlockKey key, long offset, int length) throws IOException {
     byte[] known = readNow(store, key, offset, Math.min(length, MOST_NOW));
     try {
@@ -91,7 +88,7 @@ public final class Bytes {
     }
   }
 
-  /** Null if the store would have to wait for them. */
+  /** Reads without blocking. Returns null if that would need disk I/O. */
   static byte @Nullable [] readNow(BlockStore store, BlockKey key, long offset, int length)
       throws IOException {
     ByteBuffer into = ByteBuffer.allocateDirect(length + 2 * BlockLayout.SLICE_BYTES);

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Index checkpoints, and how much of the log is replayed after a power cut. */
 @ExtendWith(QuietLog.class)
 class CheckpointTest {
   private static final int SEGMENT = 64 << 10;

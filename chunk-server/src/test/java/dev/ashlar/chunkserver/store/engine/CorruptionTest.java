@@ -32,8 +32,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Damage at many places of a small store that was closed cleanly: no wrong bytes, no silent cut,
- * everything else lives on.
+ * Damages a small, cleanly closed store at many offsets. It must never return wrong bytes or
+ * truncate silently, and the other blocks must survive.
  */
 @ExtendWith(QuietLog.class)
 class CorruptionTest {
@@ -75,10 +75,7 @@ class CorruptionTest {
     assertTrue(clean.list().size() >= 2);
   }
 
-  /**
-   * Answers which blocks are readable as they were; fails if any block is there with other bytes
-   * that pass for good.
-   */
+  /** Returns the intact blocks. Fails if a block has wrong bytes with valid checksums. */
   private Set<BlockKey> intact(StoreState state, String what) throws IOException {
     BlockVerifier verifier = new BlockVerifier(state.log);
     Set<BlockKey> intact =
@@ -111,7 +108,7 @@ class CorruptionTest {
             StoreChecks.rows(state).stream().map(BlockRow::key).collect(Collectors.toSet()),
             what);
       }
-      // Only the closing mark, which proves all before it but not itself, may be cut off.
+      // Only the final mark may be truncated, since no later record proves that it was synced.
       int least = content.length - (keepIndex ? 0 : LogRecord.align(LogRecord.SMALL_HEADER));
       assertTrue(copy.content(name).length >= least, () -> what + " was cut");
       index.rollback();
@@ -133,7 +130,7 @@ class CorruptionTest {
     }
   }
 
-  /** After a power cut every disk of a site reads all of its log. */
+  /** After a power cut, every disk of a site may have to scan its whole log. */
   @Test
   void anUnreadablePageHarmsOnlyTheBlocksInIt() throws IOException {
     ByteBuffer more = Bytes.direct(new byte[9]);
@@ -156,14 +153,14 @@ class CorruptionTest {
           assertTrue(harmed.size() <= 3, () -> what + " index: lost " + harmed);
           assertTrue(disk.content(name).length >= content.length, () -> what + " was cut");
           core.write(Bytes.write(new BlockKey(100, 1, 0), 1, 0, 0, 0, new byte[9]), more.rewind());
-          core.sync(); // it can go on
+          core.sync(); // the store still accepts writes
           index.rollback();
         }
       }
     }
   }
 
-  /** Every page that cannot be read takes seconds, and there may be millions. */
+  /** Each failed page read takes seconds, and a disk has millions of pages. */
   @Test
   void aDiskThatReadsNothingIsNotOpened() {
     SimDisk disk = clean.afterKill();
@@ -171,7 +168,7 @@ class CorruptionTest {
     assertThrows(IOException.class, () -> open(disk, new MemoryStore()));
   }
 
-  /** Recovery may move the index on; each try starts from the same one. */
+  /** Resets the index, because the previous recovery may have changed it. */
   private void fresh() throws IOException {
     index = new MemoryStore();
     open(clean.afterKill(), index);

@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.util.Arrays;
 
-/** What a {@code DirectAppender} writes a recorded file through: no other method is used. */
+/** The channel through which a {@code DirectAppender} writes a recorded file. */
 final class CrashChannel extends PositionedChannel {
   private final CrashIo io;
   private final CrashIo.Content content;

@@ -20,19 +20,19 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Starts a store on what a crash left and holds what it has against the model. */
+/** Recovers a store from a crash image, and compares its content with the model. */
 final class CrashCheck {
   /** What happens to the recovered store next. */
   enum Then {
     /** Nothing. */
     END,
-    /** The process dies at once: the next start finds the same. */
+    /** The process is killed at once. The next start must find the same blocks. */
     KILL,
-    /** Power is lost at once, with all that was not synced: the next start finds the same. */
+    /** A power cut drops all unsynced changes. The next start must find the same blocks. */
     CUT,
-    /** The index is lost: the next start finds the same. */
+    /** The index is lost. The next start must find the same blocks. */
     REBUILD,
-    /** It takes work, and power is lost after that: the next start finds what was promised. */
+    /** More work, then a power cut. The next start must find all acknowledged blocks. */
     WORK
   }
 
@@ -42,13 +42,13 @@ final class CrashCheck {
   private final Map<BlockKey, Allowed> allowed;
 
   CrashCheck(CrashIo.Kind kind, Map<BlockKey, Allowed> allowed) {
-    // Room for deletions is what the reserve is for, which recorded disks do without.
+    // Recorded disks have no reserve for deletions, so recovery gets unlimited capacity.
     this.kind =
         new CrashIo.Kind(kind.direct(), kind.punching(), Long.MAX_VALUE >> 1, kind.segmentBytes());
     this.allowed = allowed;
   }
 
-  /** Answers what the recovery changed. */
+  /** Returns the disk operations of the recovery. */
   List<CrashOp> run(CrashDisk.Image image, Then then) throws IOException {
     CrashLife life = CrashLife.begin(image, kind);
     try {
@@ -85,7 +85,7 @@ final class CrashCheck {
     }
   }
 
-  /** Answers the roots of the blocks that are there. */
+  /** Checks the store against the model, and returns the root checksum of each block. */
   private Map<BlockKey, Integer> check(CrashLife life) throws IOException {
     DiskStore store = life.store;
     Map<BlockKey, Integer> found = new HashMap<>();
@@ -140,7 +140,7 @@ final class CrashCheck {
     return new Allowed(states);
   }
 
-  /** A write under an older epoch than that of a block that is there; null if there is none. */
+  /** Starts a write with an epoch older than a stored block's. Null if no block qualifies. */
   private @Nullable CompletableFuture<?> late(CrashLife life, Map<BlockKey, Integer> found) {
     for (Map.Entry<BlockKey, Allowed> e : allowed.entrySet()) {
       CrashModel.Content c = e.getValue().required();

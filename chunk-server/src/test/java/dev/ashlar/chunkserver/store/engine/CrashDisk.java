@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is on media after a prefix of a history, and which later changes are not proven to be. Any
- * selection of those is something that a power cut may leave.
+ * The durable state of a disk after a prefix of its history, and the unsynced changes. A power cut
+ * may keep any subset of those changes.
  */
 final class CrashDisk {
   /**
@@ -21,7 +21,7 @@ final class CrashDisk {
    */
   record Image(NavigableMap<String, byte[]> files, @Nullable NavigableMap<byte[], byte[]> index) {}
 
-  /** Which parts of what was not synced are on media all the same. */
+  /** Selects the unsynced sectors that survive a crash. */
   interface Choice {
     /**
      * @param change position in {@link #unsynced}
@@ -35,7 +35,7 @@ final class CrashDisk {
   private final List<CrashOp> unsynced = new ArrayList<>();
   private final List<NavigableMap<byte[], byte[]>> indexes = new ArrayList<>();
 
-  /** A disk that holds what is in an image, all of it lasting. */
+  /** Creates a disk with the image as its durable content. */
   CrashDisk(Image start) {
     int file = 0;
     for (Map.Entry<String, byte[]> e : start.files().entrySet()) {
@@ -88,7 +88,7 @@ final class CrashDisk {
     return indexes;
   }
 
-  /** What a power cut or the end of the process leaves: the index is at its last checkpoint. */
+  /** Returns the image after a power cut or a kill. The index is at its last checkpoint. */
   Image cut(Choice choice) {
     return image(choice, indexes.isEmpty() ? null : indexes.getLast());
   }
@@ -147,7 +147,7 @@ final class CrashDisk {
     return Arrays.copyOf(bytes, (int) Math.max(bytes.length, w.position() + w.data().length));
   }
 
-  /** The file ends behind the last sector that was kept. */
+  /** Truncates the file after the last surviving sector. */
   private static byte[] trimmed(
       byte[] out, int before, CrashOp.Write w, Choice choice, int number) {
     int last = w.sectors() - 1;

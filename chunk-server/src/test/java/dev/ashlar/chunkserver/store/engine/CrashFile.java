@@ -9,8 +9,8 @@ import java.nio.channels.FileChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A segment of a recorded disk as one life of the store holds it, written through the page cache or
- * past it with the {@link DirectAppender} of the real one.
+ * A segment file of a recorded disk, opened by one run of the store. It is written through the page
+ * cache, or directly with the real {@link DirectAppender}.
  */
 final class CrashFile implements SegmentFile {
   private final CrashIo io;

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.NavigableMap;
 import org.jspecify.annotations.Nullable;
 
-/** A recorded disk as one life of a store holds it: segments, and an index that is committed. */
+/** The segments and the index of a recorded disk, opened by one run of a store. */
 final class CrashHome implements DiskHome {
   static final long DISK = 99;
 
@@ -24,7 +24,7 @@ final class CrashHome implements DiskHome {
     return io;
   }
 
-  /** The same disk after this process died. */
+  /** Returns the same disk for the next run, after a kill. */
   CrashHome nextLife() {
     return new CrashHome(io.nextLife(), index);
   }

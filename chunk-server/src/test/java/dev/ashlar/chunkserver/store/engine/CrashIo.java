@@ -13,8 +13,8 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
- * A directory of segments in memory that writes down every change of it. One life of a store after
- * the other may use it; what a dead one still does is refused.
+ * An in-memory segment directory that records every change. Successive runs ("lives") of a store
+ * use it, and operations of a killed run are rejected.
  */
 final class CrashIo implements DiskIo {
   /**
@@ -27,7 +27,7 @@ final class CrashIo implements DiskIo {
 
   private static final int PAGE = 4096;
 
-  /** What is in a file, as every reader sees it. */
+  /** The current content of a file, including unsynced writes. */
   static final class Content {
     private final int number;
     private byte[] bytes;
@@ -109,7 +109,7 @@ final class CrashIo implements DiskIo {
     lastFile = before.lastFile;
   }
 
-  /** The same directory for the next life. */
+  /** Ends this run, and returns the same directory for the next one. */
   CrashIo nextLife() {
     alive = false;
     return new CrashIo(this);
@@ -221,7 +221,7 @@ final class CrashIo implements DiskIo {
     return Math.max(0, kind.capacity() - used);
   }
 
-  /** Bytes that the files take. */
+  /** The bytes allocated to all files. */
   long allocated() {
     long sum = 0;
     for (Content c : files.values()) {

@@ -18,9 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * Recovers a journal from what a crash left of its only surviving replica, in the leader's steps.
- */
+/** Recovers a journal from the crash image of its only replica, as the leader would. */
 final class CrashJournalCheck {
   static final long JOURNAL = 700_000;
   static final long EPOCH = 10;

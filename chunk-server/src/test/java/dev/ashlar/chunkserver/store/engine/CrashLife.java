@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** One life of a whole store (queue, loop, core, compactor) on a recorded disk. */
+/** One run of a whole store on a recorded disk, from its start to a kill or a close. */
 final class CrashLife {
 
   static final DiskOptions OPTIONS = DiskOptions.DEFAULTS.withReserve(0).withPunch(4096);
@@ -33,29 +33,26 @@ final class CrashLife {
         new CrashHome(new CrashIo(image.files(), kind, history), image.index()), history);
   }
 
-  /** The process dies and is started again. */
+  /** Kills the store, and starts it again. */
   CrashLife again() throws IOException {
     CrashHome next = home.nextLife();
     world.kill();
     return new CrashLife(next, history);
   }
 
-  /** The process dies. */
+  /** Kills the store. */
   void end() {
     var _ = home.nextLife();
     world.kill();
   }
 
-  /** A clean end, and another start. */
+  /** Closes the store cleanly, and starts it again. */
   CrashLife afterClose() throws IOException {
     store.close();
     return new CrashLife(home.nextLife(), history);
   }
 
-  /**
-   * Asks for a block to be written from {@code keep} on and sealed, in parts, without waiting for
-   * anything.
-   */
+  /** Submits the writes of a block from {@code keep} on, and its seal, without waiting. */
   CompletableFuture<?> put(
       BlockKey key, long epoch, long base, int keep, byte[] whole, int partBytes) {
     if (keep == whole.length) {
@@ -73,7 +70,7 @@ final class CrashLife {
     return last;
   }
 
-  /** Why something failed, null if it did not; it must have been answered. */
+  /** Returns the failure of a future that must be complete, or null if it succeeded. */
   static @Nullable Throwable failure(CompletableFuture<?> answer) {
     if (!answer.isDone()) {
       throw new AssertionError("It was not answered");

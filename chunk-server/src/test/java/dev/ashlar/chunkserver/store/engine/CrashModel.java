@@ -10,12 +10,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a recorded store was asked and what it promised, and at which point of the history. Each
- * block goes from state to state (absent, or with some content); at a point of the history it may
- * be in any state from the last one promised before it to the last one asked for before it.
+ * The requests to a recorded store and their acknowledgements, by position in the history. After a
+ * crash, a block may be in any state from the last acknowledged to the last requested.
  */
 final class CrashModel {
-  /** What a sealed block holds. */
+  /** The content of a sealed block. */
   record Content(byte[] bytes, int root, long epoch) {
     static Content of(byte[] bytes, long epoch) {
       int[] crcs = Checksums.slices(ByteBuffer.wrap(bytes));
@@ -25,7 +24,7 @@ final class CrashModel {
 
   /** States that a block may be in, oldest first; null for absent. */
   record Allowed(List<@Nullable Content> states) {
-    /** Null if it may also be absent. */
+    /** Returns the only allowed content, or null if there is none or there are several. */
     @Nullable Content required() {
       return states.size() == 1 ? states.getFirst() : null;
     }
@@ -42,9 +41,9 @@ final class CrashModel {
   private final List<Fact> facts = new ArrayList<>();
 
   /**
-   * A block was asked to become this.
+   * Records a request to give a block this content, or to delete it if that is null.
    *
-   * @param at changes of the disk before it
+   * @param at the number of disk operations before the request
    * @return number of the state, for {@link #promised}
    */
   int asked(int at, BlockKey key, @Nullable Content content) {
@@ -61,12 +60,12 @@ final class CrashModel {
     return all.size() - 1;
   }
 
-  /** The store said that this state is durable. */
+  /** Records that the store acknowledged this state as durable. */
   void promised(int at, BlockKey key, int state) {
     facts.add(new Fact(at, key, state, true));
   }
 
-  /** The newest state asked for, null if absent. */
+  /** Returns the last requested content, or null if the block is absent. */
   @Nullable Content latest(BlockKey key) {
     List<@Nullable Content> all = states.get(key);
     return all == null ? null : all.getLast();
@@ -77,12 +76,12 @@ final class CrashModel {
     return states.keySet().stream().filter(k -> latest(k) != null).toList();
   }
 
-  /** Blocks that were asked to go. */
+  /** Blocks whose last request was a deletion. */
   List<BlockKey> absent() {
     return states.keySet().stream().filter(k -> latest(k) == null).toList();
   }
 
-  /** How many facts there were at a point of the history. */
+  /** Counts the requests and acknowledgements up to a point of the history. */
   int factsAt(int point) {
     int n = 0;
     for (Fact f : facts) {
@@ -91,7 +90,7 @@ final class CrashModel {
     return n;
   }
 
-  /** What each block may be after so many changes of the disk. */
+  /** Returns the allowed states of each block after {@code point} disk operations. */
   Map<BlockKey, Allowed> at(int point) {
     Map<BlockKey, int[]> ranges = new TreeMap<>();
     for (Fact f : facts) {

@@ -2,19 +2,16 @@ package dev.ashlar.chunkserver.store.engine;
 
 import java.util.NavigableMap;
 
-/**
- * One change of a recorded disk, in the order in which the store asked for it. Files are numbered,
- * since a name could stand for several files one after the other.
- */
+/** One operation on a recorded disk. Files are numbered, because a name may be reused. */
 sealed interface CrashOp {
-  /** A name in the directory of segments. Lasting after {@link SyncNames}. */
+  /** A change of the segment directory. Durable after {@link SyncNames}. */
   sealed interface Naming extends CrashOp {
     String name();
 
     int file();
   }
 
-  /** A change of what is in a file. Lasting after {@link Sync} of this file. */
+  /** A change of a file's content. Durable after a {@link Sync} of that file. */
   sealed interface Filling extends CrashOp {
     int file();
   }
@@ -29,7 +26,7 @@ sealed interface CrashOp {
   record Write(int file, long position, byte[] data) implements Filling {
     private static final int SECTOR = 512;
 
-    /** Sectors that it touches: what the media take as a whole or not at all. */
+    /** The number of sectors that it touches. Each sector is written atomically. */
     int sectors() {
       return data.length == 0
           ? 0
@@ -43,15 +40,15 @@ sealed interface CrashOp {
     }
   }
 
-  /** A file was cut. */
+  /** A file was truncated. */
   record Truncate(int file, long size) implements Filling {}
 
-  /** What a file holds was synced. */
+  /** A file's content was synced. */
   record Sync(int file) implements CrashOp {}
 
   /** The directory was synced. */
   record SyncNames() implements CrashOp {}
 
-  /** A transaction of the index: it survives the process and never the machine. */
+  /** An index transaction. It survives a kill, but not a power cut. */
   record Commit(NavigableMap<byte[], byte[]> index) implements CrashOp {}
 }

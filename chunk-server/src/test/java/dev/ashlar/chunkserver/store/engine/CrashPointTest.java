@@ -11,9 +11,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Records everything that a store does to its disk while it puts, appends, deletes, rebuilds,
- * compacts and restarts, and tries every point of it as a crash. {@code -Dashlar.seed=N} repeats a
- * run; {@code -Dashlar.rounds=N} is the number of seeds of the long form.
+ * Records a store's disk operations during puts, appends, deletions, rebuilds, compactions and
+ * restarts, and simulates a crash after each. {@code -Dashlar.seed=N} repeats a run, and {@code
+ * -Dashlar.rounds=N} sets the number of seeds of the long test.
  */
 @ExtendWith(QuietLog.class)
 class CrashPointTest {

@@ -19,20 +19,18 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Goes through a history point by point and tries what a crash there may leave: a kill, a power cut
- * that lost everything that was not synced, or nothing, or any single change, or all but one, or
- * the end or the beginning of the last write, or random sectors; and checkpoints of the index that
- * are missing, stale, torn or damaged.
+ * Checks the possible crash images at each point of a history. Of the unsynced changes, a crash
+ * keeps all, none, one, all but one, part of the last write, or random sectors. The index
+ * checkpoint may be missing, stale, torn or damaged.
  */
 final class CrashPoints {
   /**
-   * How much is tried.
+   * The number of crash images to try.
    *
    * @param singles changes that are lost or kept alone, at each point
    * @param tears places within the last write
    * @param randoms random selections
-   * @param nested whether the recovery itself is a history to crash in, at every n-th point; 0 for
-   *     nowhere
+   * @param nested also crashes during recovery at every n-th point; 0 for never
    */
   record Effort(int singles, int tears, int randoms, int nested) {}
 
@@ -100,7 +98,7 @@ final class CrashPoints {
     return next[distinct % next.length];
   }
 
-  /** Crashes of the recovery from a crash. */
+  /** Simulates a second crash at each point of the recovery. */
   private void again(Image start, List<CrashOp> recovery, CrashModel model, int point)
       throws IOException {
     CrashDisk disk = new CrashDisk(start);
@@ -169,7 +167,7 @@ final class CrashPoints {
     }
   }
 
-  /** Each entry is from one checkpoint or the other, and matches its own checksum. */
+  /** Mixes the entries of two checkpoints. Each entry still has a valid checksum. */
   private NavigableMap<byte[], byte[]> torn(
       NavigableMap<byte[], byte[]> before, NavigableMap<byte[], byte[]> after) {
     NavigableMap<byte[], byte[]> mixed = new TreeMap<>(before);
@@ -180,7 +178,7 @@ final class CrashPoints {
     return mixed;
   }
 
-  /** One value of the index is not what it was. */
+  /** Returns the index with one corrupted value. */
   private @Nullable NavigableMap<byte[], byte[]> damaged(NavigableMap<byte[], byte[]> index) {
     List<Map.Entry<byte[], byte[]>> values =
         index.entrySet().stream().filter(e -> e.getValue().length > 0).toList();
@@ -195,7 +193,7 @@ final class CrashPoints {
     return copy;
   }
 
-  /** At most so many of the numbers below {@code n}, the last ones for sure. */
+  /** Returns up to {@code most} distinct numbers below {@code n}. */
   private int[] some(int n, int most) {
     if (n <= most) {
       return java.util.stream.IntStream.range(0, Math.max(0, n)).toArray();

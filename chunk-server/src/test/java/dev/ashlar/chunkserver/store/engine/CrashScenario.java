@@ -8,7 +8,7 @@ import dev.ashlar.protocol.BlockKey;
 import java.io.IOException;
 import java.util.List;
 
-/** What is done with a disk while its changes are recorded. */
+/** The workloads whose disk operations are recorded. */
 enum CrashScenario {
   /** Blocks of several writes, some sealed by one sync. */
   PUT {
@@ -27,7 +27,7 @@ enum CrashScenario {
       s.turn();
     }
   },
-  /** Pieces that go to the disk without a copy, behind what was promised in the same page. */
+  /** Zero-copy writes that start in a page with acknowledged data. */
   LARGE {
     @Override
     void run(CrashScript s) {
@@ -42,7 +42,7 @@ enum CrashScenario {
     }
   },
 
-  /** Next versions that share bytes with earlier ones, which then go. */
+  /** Appends that share bytes with earlier versions, which are then deleted. */
   APPEND {
     @Override
     void run(CrashScript s) {
@@ -63,7 +63,7 @@ enum CrashScenario {
       s.turn();
     }
   },
-  /** Deletions, alone, many at once, and together with what they delete. */
+  /** Deletions: single, batched, and in the same batch as the block's write. */
   DELETE {
     @Override
     void run(CrashScript s) {
@@ -86,7 +86,7 @@ enum CrashScenario {
       s.turn();
     }
   },
-  /** Blocks that are deleted and come back with other bytes, as a rebuild brings them. */
+  /** Blocks that are deleted and then rebuilt with other bytes. */
   AGAIN {
     @Override
     void run(CrashScript s) {
@@ -101,7 +101,7 @@ enum CrashScenario {
       s.rebuild(1, 1, SLICE);
     }
   },
-  /** Rebuilt blocks beside what clients write. */
+  /** Rebuilds interleaved with client writes. */
   REBUILD {
     @Override
     void run(CrashScript s) {
@@ -114,7 +114,7 @@ enum CrashScenario {
       s.rest();
     }
   },
-  /** Blocks that take the place of damaged ones, also where other versions share those bytes. */
+  /** Replacements of damaged blocks, including those whose bytes other versions share. */
   REPLACE {
     @Override
     void run(CrashScript s) throws IOException {
@@ -137,7 +137,7 @@ enum CrashScenario {
       s.rest();
     }
   },
-  /** More than a segment holds, and blocks that cross from one into the next. */
+  /** Segment rollovers, with blocks that span two segments. */
   ROLL {
     @Override
     void run(CrashScript s) {
@@ -152,7 +152,7 @@ enum CrashScenario {
       s.turn();
     }
   },
-  /** Segments that are mostly waste are emptied and go: rows, tombstones and fences move on. */
+  /** Compaction of mostly dead segments, which moves rows, tombstones and fences. */
   COMPACT {
     @Override
     void run(CrashScript s) {
@@ -175,7 +175,7 @@ enum CrashScenario {
       s.rest();
     }
   },
-  /** Restarts, clean and not, in the middle of it all. */
+  /** Clean and unclean restarts during the workload. */
   RESTART {
     @Override
     void run(CrashScript s) throws IOException {
@@ -264,7 +264,7 @@ enum CrashScenario {
       s.turn();
     }
   },
-  /** A bit of everything, from a seed. */
+  /** A seeded random mix of operations. */
   MIXED {
     @Override
     void run(CrashScript s) throws IOException {
@@ -328,7 +328,7 @@ enum CrashScenario {
     return this == LARGE ? 1 << 20 : 64 << 10;
   }
 
-  /** Bytes that the disk has. */
+  /** The disk's capacity in bytes. */
   long capacity() {
     return this == FULL ? 260_000 : Long.MAX_VALUE >> 1;
   }

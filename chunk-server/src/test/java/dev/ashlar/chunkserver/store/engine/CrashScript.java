@@ -17,8 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Does things with a store on a recorded disk and tells the model. What is asked between two {@link
- * #turn}s is one batch with one sync.
+ * Sends requests to a store on a recorded disk, and records them in the model. The requests between
+ * two {@link #turn}s form one batch with one sync.
  */
 final class CrashScript {
   static final int SLICE = BlockLayout.SLICE_BYTES;
@@ -27,7 +27,7 @@ final class CrashScript {
   final Random random;
   final List<Throwable> refusals = new ArrayList<>();
 
-  /** Most bytes in one write of a put. */
+  /** The maximum size of one write of a put. */
   int pieceBytes = 2 * SLICE;
 
   private final CrashIo.Kind kind;
@@ -59,7 +59,7 @@ final class CrashScript {
     life.world.turn();
   }
 
-  /** Long enough without work for everything to be tidied and marked. */
+  /** Idles until the store has finished its background work and written its sync mark. */
   void rest() {
     for (int i = 0; i < 4; i++) {
       turn();
@@ -79,12 +79,12 @@ final class CrashScript {
     return new BlockKey(chunk, version, 3);
   }
 
-  /** A new block. */
+  /** Writes a new block. */
   CompletableFuture<?> put(long chunk, long version, long epoch, int length) {
     return put(chunk, version, epoch, 0, 0, length);
   }
 
-  /** A version that shares the first bytes of an earlier one. */
+  /** Writes a version that shares the first bytes of an earlier one. */
   CompletableFuture<?> put(long chunk, long version, long epoch, long base, int keep, int length) {
     byte[] whole = new byte[length];
     random.nextBytes(whole);
@@ -99,7 +99,7 @@ final class CrashScript {
         life.put(key, epoch, base, keep, whole, pieceBytes));
   }
 
-  /** As the rebuilder writes: epoch 0, one range on its way at a time, sealed with the last one. */
+  /** Writes as the rebuilder does: epoch 0, one range at a time, sealed with the last one. */
   void rebuild(long chunk, long version, int length) {
     byte[] whole = new byte[length];
     random.nextBytes(whole);
@@ -116,7 +116,7 @@ final class CrashScript {
     }
   }
 
-  /** Other bytes in the place of a block that is there. */
+  /** Replaces an existing block with other bytes. */
   void replace(long chunk, long version, int length) {
     byte[] whole = new byte[length];
     random.nextBytes(whole);
@@ -131,7 +131,7 @@ final class CrashScript {
         store().replace(Bytes.write(key, 0, 0, 0, 0, whole), parts.toArray(ByteBuffer[]::new)));
   }
 
-  /** Bytes of a block that is never sealed. */
+  /** Writes a block without sealing it. */
   void stage(long chunk, long version, long epoch, int length) {
     byte[] part = new byte[length];
     random.nextBytes(part);

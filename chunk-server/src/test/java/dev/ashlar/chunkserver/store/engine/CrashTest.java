@@ -24,7 +24,7 @@ class CrashTest {
   private static final int STEPS = 160;
   private static final int SEEDS = Integer.getInteger("ashlar.seeds", 2);
 
-  /** One life of a store. */
+  /** One run of a store, from its start to a crash. */
   private static final class Life {
     final SimDisk disk;
     final OrderedStore index;
@@ -103,7 +103,7 @@ class CrashTest {
       StoreChecks.blocks(life.state, load);
       StoreChecks.counters(life.state);
       load.restarted(life.state);
-      // A second life, which ends in the other way.
+      // A second run, which ends with the other kind of crash.
       life.disk.stopAt = life.disk.changes + 1 + random.nextInt(60);
       run(load, life, STEPS);
       life = restart(life.disk, life.index, !power, random);
@@ -132,7 +132,7 @@ class CrashTest {
     }
   }
 
-  /** Starts again, sometimes after crashing in the middle of starting. */
+  /** Restarts the store, sometimes after another crash during recovery. */
   private static Life restart(SimDisk disk, OrderedStore index, boolean power, Random random)
       throws IOException {
     SimDisk next = power ? disk.afterPowerCut() : disk.afterKill();
@@ -162,7 +162,7 @@ class CrashTest {
     }
   }
 
-  /** A block without the places of its bytes. */
+  /** Returns a block's fields without its extent addresses. */
   private static List<Object> content(BlockRow b) {
     return List.of(b.key(), b.group(), b.epoch(), b.length(), b.root(), Arrays.toString(b.crcs()));
   }

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A damaged file never makes a disk another one, nor one of another cluster. */
+/** A damaged identity file never yields a different disk id or cluster id. */
 class DiskIdentityTest {
   private static final long CLUSTER = 5;
 

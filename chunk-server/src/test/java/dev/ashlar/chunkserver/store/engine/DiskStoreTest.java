@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the store promises, on the real file system. */
+/** The guarantees of the store, on the real file system. */
 class DiskStoreTest {
   private static final int SLICE = 16 << 10;
   private static final BlockKey A1 = new BlockKey(10, 1, 2);
@@ -70,7 +70,7 @@ class DiskStoreTest {
     assertTrue(String.valueOf(e.getMessage()).contains(why), e.getMessage());
   }
 
-  /** A file system that was just made has it, and may be all that there is. */
+  /** A new file system has a lost+found directory, which must not count as foreign content. */
   @Test
   void aFreshFileSystemIsEmpty(@TempDir Path fresh) throws IOException {
     Files.createDirectory(fresh.resolve("lost+found"));

@@ -39,9 +39,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Every file of a real disk is damaged at every kind of place, in every way, while it is closed or
- * while it is open. The disk must open and give every block that was not hit, name those that were,
- * and never give other bytes; or say in a sentence why it does not.
+ * Damages each file of a real disk in many ways, while it is closed or open. The disk must serve
+ * the undamaged blocks, report the damaged ones and never return wrong bytes, or refuse to open
+ * with a clear error.
  */
 @ExtendWith(QuietLog.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -61,7 +61,7 @@ class DiskSweepTest {
   private int harmless;
 
   /**
-   * @param wide more than one record may be gone
+   * @param wide whether the damage may destroy more than one record
    */
   private record Harm(String what, boolean wide, Change change) {}
 
@@ -190,7 +190,7 @@ class DiskSweepTest {
     }
   }
 
-  /** Answers which blocks cannot be had. All others must be right, and all that is bad be named. */
+  /** Returns the unreadable blocks. Asserts that they are reported, and the others intact. */
   private Set<BlockKey> judged(DiskStore store, String what) throws IOException {
     Set<BlockKey> listed =
         store.list(null, 1000).blocks().stream()
@@ -231,7 +231,7 @@ class DiskSweepTest {
     }
   }
 
-  /** What is open notices damage when it reads it, and loses nothing else. */
+  /** An open store detects damage when it reads it, and loses no other block. */
   @Test
   void openDisks() throws IOException {
     for (Path file : files(good.resolve("log"))) {
@@ -253,7 +253,7 @@ class DiskSweepTest {
     }
   }
 
-  /** Whether the text is the same; that its last line lost its end is harmless. */
+  /** Whether the file's text is unchanged, ignoring trailing whitespace. */
   private boolean same(Path disk, Path file) throws IOException {
     String before = Files.readString(good.resolve(file.toString())).stripTrailing();
     return before.equals(Files.readString(disk.resolve(file.toString())).stripTrailing());

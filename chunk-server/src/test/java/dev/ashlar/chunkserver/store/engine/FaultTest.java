@@ -221,7 +221,7 @@ class FaultTest {
     }
   }
 
-  /** What is found at its path now is another disk's. */
+  /** The files at its path now belong to another disk. */
   @Test
   void diskStopsWritingAfterItsDirectoryIsReplaced() throws IOException {
     byte[] a = random(1, 2 << 20);
@@ -241,7 +241,7 @@ class FaultTest {
     store.check();
     assertEquals(DiskState.FAILED, store.report().state());
     int changes = faults.changes.get();
-    reading.close(); // what was deleted could be given back now
+    reading.close(); // would now allow punching the deleted block
     for (int i = 0; i < 5; i++) {
       world.turn();
     }
@@ -279,7 +279,7 @@ class FaultTest {
     }
   }
 
-  /** A hole may need a block for the list of what is left around it. */
+  /** Punching a hole splits an extent, for which the file system may need a free block. */
   @Test
   void aFileSystemTooFullToPunchIsNoBrokenDisk() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
@@ -327,7 +327,7 @@ class FaultTest {
     }
   }
 
-  /** What recovery cannot read now must not be taken for bytes that were never synced. */
+  /** Recovery must not mistake temporarily unreadable data for an unsynced tail. */
   @Test
   void aDiskIsNotOpenedWithoutDescriptors() throws IOException {
     byte[] a = random(1, 50_000);

@@ -13,9 +13,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A real directory with faults put in front of it. */
+/** Injects faults into the I/O of a real directory. */
 record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
-  /** What goes wrong at present. Changed by the test, obeyed by the disk's thread. */
+  /** The active faults. The test sets them, and the disk's thread reads them. */
   static final class Faults {
     volatile boolean failSync;
     volatile boolean failWrite;
@@ -32,7 +32,7 @@ record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
     volatile boolean failRead;
     volatile int failedReads;
 
-    /** Bytes behind what was written that count as part of a file until its writing ends. */
+    /** Padding that counts in a file's size while the file is being written. */
     volatile long padding;
 
     volatile boolean noRoomToPunch;

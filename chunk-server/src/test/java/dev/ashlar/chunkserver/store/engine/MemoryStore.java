@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** An {@link OrderedStore} in memory. */
 final class MemoryStore implements OrderedStore {
-  /** Told of each committed state, which never changes afterwards. */
+  /** Receives each committed state, which is immutable. */
   @FunctionalInterface
   interface Watcher {
     void committed(NavigableMap<byte[], byte[]> state) throws IOException;

@@ -6,9 +6,9 @@ import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** Silences the store for tests that break it thousands of times. */
+/** Silences the store's log in tests that cause thousands of failures. */
 final class QuietLog implements BeforeAllCallback, AfterAllCallback {
-  /** Held, since a logger that nobody holds forgets its level. */
+  /** A strong reference, because a garbage-collected logger loses its level. */
   private static final Logger STORE = Logger.getLogger("dev.ashlar.chunkserver.store");
 
   @Override

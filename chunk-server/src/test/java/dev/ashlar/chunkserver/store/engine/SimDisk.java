@@ -18,9 +18,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * A directory in memory that knows what is on media and what is only in the page cache. It can stop
- * at the n-th change with an error, and say what a power cut or a kill at that point leaves: of
- * unsynced changes a power cut leaves any subset of 512-byte sectors, a kill leaves all.
+ * An in-memory directory that separates durable data from the page cache. It can fail at the n-th
+ * change. A power cut then keeps any subset of the unsynced 512-byte sectors, and a kill keeps them
+ * all.
  */
 final class SimDisk implements DiskIo {
   private static final int SECTOR = 512;
@@ -35,7 +35,7 @@ final class SimDisk implements DiskIo {
     private final List<Change> unsynced = new ArrayList<>();
     final Set<Long> holes = new HashSet<>();
 
-    /** Where the last write ended: one elsewhere first reads the page that it begins in. */
+    /** The end of the last write. A write elsewhere must first read its starting page. */
     private long end = -1;
 
     File(byte[] content) {
@@ -164,7 +164,7 @@ final class SimDisk implements DiskIo {
     @Override
     public void close() {}
 
-    /** What a power cut leaves. */
+    /** Returns the content that survives a power cut. */
     byte[] afterPowerCut(Random r) {
       byte[] left = media;
       int mode = r.nextInt(4);
@@ -204,7 +204,7 @@ final class SimDisk implements DiskIo {
   boolean punching = true;
   boolean unreadable;
 
-  /** Where one page cannot be read. */
+  /** The file that has one unreadable page. */
   String badFile = "";
 
   long badPage;
@@ -260,7 +260,7 @@ final class SimDisk implements DiskIo {
     durableNames.add(name);
   }
 
-  /** Changes bytes behind the store's back. */
+  /** Overwrites a file without the store's knowledge. */
   void set(String name, byte[] content) {
     files.put(name, new File(content));
   }

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Space comes back: by punching, by compaction, after crashes. Bytes on disk are those that the
- * file system counts.
+ * Space reclamation by hole punching and compaction, also after crashes. Usage is measured by the
+ * file system's allocated bytes.
  */
 class SpaceTest {
   private static final int BLOCK = 512 << 10;
@@ -47,7 +47,7 @@ class SpaceTest {
         path -> new FaultyIo(new RealDiskIo(path), faults));
   }
 
-  /** With a disk's thread that runs only when told to. */
+  /** Opens a store whose thread runs only when the test gives it a turn. */
   private DiskStore open(TurnWorld world, int segmentBytes) throws IOException {
     DiskHome home =
         DiskDirectory.open(dir.resolve("d"), path -> new FaultyIo(new RealDiskIo(path), faults));
@@ -60,7 +60,7 @@ class SpaceTest {
     }
   }
 
-  /** What the log takes, without what is set aside behind the segment that is written. */
+  /** The bytes allocated to the log, without the active segment's preallocation. */
   private long onDisk() throws IOException {
     long sum = 0;
     try (Stream<Path> files = Files.list(dir.resolve("d/log"))) {
@@ -107,7 +107,7 @@ class SpaceTest {
     }
   }
 
-  /** Else a disk that is full of small blocks stays so, whatever is deleted. */
+  /** Otherwise, deletions could never free space on a disk that is full of small blocks. */
   @Test
   void aFullDiskHasRoomToEmptyASegment() {
     for (long total = 256L << 20; total < 1L << 44; total *= 2) {
@@ -213,10 +213,7 @@ class SpaceTest {
     }
   }
 
-  /**
-   * The file of the segment that is written may be longer than what is in it, until its writing
-   * ends: perhaps while it is being swept.
-   */
+  /** The active segment's file has padding after its tail, which may be cut off during a sweep. */
   @Test
   void theSegmentThatIsWrittenIsSweptUpToItsTail() throws IOException {
     byte[] part = random(5, 1 << 20);
@@ -245,7 +242,7 @@ class SpaceTest {
       }
       faults.failRead = true;
       get(store.delete(gone));
-      Until.holds(() -> faults.failedReads > 1); // the first segment was left, the next one tried
+      Until.holds(() -> faults.failedReads > 1); // skipped one segment, tried the next
       faults.failRead = false;
       put(store, key(9), random(9, BLOCK));
       assertArrayEquals(random(9, BLOCK), read(store, key(9)));
@@ -253,7 +250,7 @@ class SpaceTest {
     }
   }
 
-  /** That there was no descriptor for a moment says nothing about a segment. */
+  /** A temporary lack of file descriptors must not mark a segment as unreadable. */
   @Test
   void compactionGoesOnOnceThereAreDescriptors() throws IOException {
     faults.punching = false;
@@ -282,7 +279,7 @@ class SpaceTest {
     }
   }
 
-  /** What was appended since the last sync may not be in the file yet. */
+  /** Bytes appended since the last sync may not be in the file yet. */
   @Test
   void aSweepWhileSomethingIsWrittenDoesNotKeepTheSegmentForEver() throws IOException {
     faults.punching = false;
@@ -307,7 +304,7 @@ class SpaceTest {
     }
   }
 
-  /** The copy of a living block takes as much as the block, however little of that is its bytes. */
+  /** Record headers dominate tiny blocks, but are not garbage: copying would free nothing. */
   @Test
   void segmentsOfTinyBlocksAreNotCopiedAgainAndAgain() throws IOException {
     TurnWorld world = new TurnWorld();
@@ -328,7 +325,7 @@ class SpaceTest {
     }
   }
 
-  /** Else nothing that is deleted ends it. */
+  /** Otherwise, no deletion could free space on it. */
   @Test
   void deadSegmentsAreFreedOnANearlyFullDisk() throws IOException {
     TurnWorld world = new TurnWorld();
@@ -384,7 +381,7 @@ class SpaceTest {
     }
   }
 
-  /** Several disks that share what room there is would all stop half-way. */
+  /** If disks on one file system compacted at once, they would all run out of space. */
   @Test
   void diskWaitsForItsTurnWhenSpaceIsShort() throws IOException {
     TurnWorld world = new TurnWorld();
@@ -406,10 +403,11 @@ class SpaceTest {
   }
 
   /**
-   * Leaves a quarter of each segment and little room, when the disk's turn has just ended.
+   * Deletes three quarters of each segment and leaves little free space, just after this disk's
+   * compaction turn has ended.
    *
-   * @param disks as full as this one, on its file system
-   * @return what it had before
+   * @param disks the number of equally full disks on the file system
+   * @return the bytes on disk before the deletion
    */
   private long fillAndDeleteMost(TurnWorld world, DiskStore store, int disks) throws IOException {
     List<BlockKey> all = putSmall(world, store, 4_000);
@@ -426,7 +424,7 @@ class SpaceTest {
     return before;
   }
 
-  /** Blocks that are too small to be punched. */
+  /** Writes blocks that are too small to be punched. */
   private static List<BlockKey> putSmall(TurnWorld world, DiskStore store, int count)
       throws IOException {
     List<BlockKey> all = new ArrayList<>();

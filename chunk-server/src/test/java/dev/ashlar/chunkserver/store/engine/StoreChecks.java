@@ -24,7 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What must hold of a store at any time. */
+/** The invariants of a store. */
 final class StoreChecks {
   private StoreChecks() {}
 
@@ -35,8 +35,8 @@ final class StoreChecks {
   }
 
   /**
-   * Promised blocks are there with their bytes; whatever else is there was at least asked for, and
-   * is whole. Readers remember no other places than the present ones.
+   * Asserts that acknowledged blocks are intact, that any other block was requested and is intact
+   * too, and that the row cache has no stale extents.
    */
   static void blocks(StoreState state, Workload load) throws IOException {
     BlockVerifier verifier = new BlockVerifier(state.log);

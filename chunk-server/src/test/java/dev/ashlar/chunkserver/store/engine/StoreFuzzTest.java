@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Headers of log records, rows of seals and rows of the index, changed: read as they were, or
- * refused. With the right checksum put in again they may be read as something else.
+ * Fuzzes record headers, seal rows and index rows. Each must be parsed unchanged or rejected. With
+ * a recomputed checksum, it may parse as another value.
  */
 class StoreFuzzTest {
   private static final long DISK = 99;
@@ -107,7 +107,7 @@ class StoreFuzzTest {
     return read;
   }
 
-  /** The row in a record, as a recovery reads it. */
+  /** Parses the row in a record, as recovery does. */
   private static @Nullable Object row(byte[] record) {
     LogRecord read = LogRecord.read(ByteBuffer.wrap(record), DISK, AT);
     return read == null

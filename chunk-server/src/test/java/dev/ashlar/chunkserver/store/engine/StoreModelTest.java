@@ -54,8 +54,8 @@ class StoreModelTest {
       try {
         core = StoreWriter.recover(state, disk, OPTIONS);
       } catch (AshlarException e) {
-        // Without a reserve there may be no room to void a seal whose bytes were lost: the disk
-        // stays closed until somebody makes room.
+        // Without a reserve, recovery may lack the space to void a seal whose bytes were lost.
+        // The disk then stays closed until space is freed.
         assertEquals(ErrorCode.NO_SPACE, e.code());
         disk = disk.afterKill();
         index.rollback();

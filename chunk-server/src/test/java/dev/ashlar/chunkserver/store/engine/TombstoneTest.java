@@ -16,7 +16,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What was deleted stays deleted, whichever of its seals the log still holds. */
+/** A deleted block stays deleted, even if the log still has one of its seals. */
 @ExtendWith(QuietLog.class)
 class TombstoneTest {
   private static final DiskOptions OPTIONS =
@@ -42,9 +42,8 @@ class TombstoneTest {
   }
 
   /**
-   * A segment was emptied, but the process died before its file went. So the seal of a block that
-   * was moved out of it is still there when the block is deleted: the tombstone must void that one
-   * too, and not only the one that it was moved to.
+   * The process dies after compacting a segment, but before deleting its file. A moved block then
+   * has two seals, and its tombstone must void both.
    */
   @Test
   void aSealLeftInAnEmptiedSegmentStaysVoid() throws IOException {

@@ -8,8 +8,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
 /**
- * A world with one thread beside that of the test: the disk's. It runs only in {@link #turn}, until
- * it waits for something to do; so a run is the same each time. No time passes but what is waited.
+ * A deterministic world in which the disk's thread runs only during {@link #turn}, until it is
+ * idle. Time advances only by waits.
  */
 final class TurnWorld implements World {
   private static final long DEADLINE_SECONDS = 60;
@@ -19,10 +19,10 @@ final class TurnWorld implements World {
   private volatile boolean ended = true;
   private volatile boolean dead;
 
-  /** Changed by whoever has the turn. */
+  /** Written only by the thread that has the turn. */
   private long now;
 
-  /** The process of this thread is no more. */
+  /** Thrown in the disk's thread to simulate a kill. */
   static final class Dead extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -31,7 +31,7 @@ final class TurnWorld implements World {
     }
   }
 
-  /** Lets the disk's thread do everything that there is to do. */
+  /** Runs the disk's thread until it is idle. */
   void turn() {
     if (!ended) {
       turn.release();
@@ -39,7 +39,7 @@ final class TurnWorld implements World {
     }
   }
 
-  /** Ends the disk's thread where it is. The io that it uses must be dead. */
+  /** Stops the disk's thread abruptly. Its I/O must have been disabled already. */
   void kill() {
     dead = true;
     turn();

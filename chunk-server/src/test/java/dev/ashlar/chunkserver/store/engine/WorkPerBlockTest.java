@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What blocks cost a disk in writes, syncs and copied bytes, which no slow machine changes. */
+/** Counts the writes, syncs and copied bytes per block, which do not depend on machine speed. */
 class WorkPerBlockTest {
   private final CrashScript script =
       new CrashScript(new CrashIo.Kind(true, true, Long.MAX_VALUE >> 1, 64 << 20), 1);
@@ -41,7 +41,7 @@ class WorkPerBlockTest {
     List<CrashOp.Write> writes = done(CrashOp.Write.class);
     assertEquals(pieces + 1, writes.size(), "one for each piece, one for the seal");
     for (CrashOp.Write write : writes.subList(0, pieces)) {
-      // More than the appender's own memory holds: the piece was not copied there.
+      // The write exceeds the appender's buffer, so the payload was not copied.
       assertEquals(DirectAppender.PAGE + PayloadPool.SLOT_BYTES, write.data().length);
     }
     assertTrue(writes.stream().mapToInt(w -> w.data().length).sum() < bytes * 1.005);

@@ -17,14 +17,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Random operations on a {@link StoreWriter}, and what must be there afterwards. A seal or deletion
- * that was synced is promised; one that was not may have happened or not.
+ * Random operations on a {@link StoreWriter}, and their expected outcome. A synced seal or deletion
+ * must survive a crash. An unsynced one may or may not.
  */
 final class Workload {
   private static final int SLICE = BlockLayout.SLICE_BYTES;
   private static final int CHUNKS = 6;
 
-  /** What a writer is busy with. */
+  /** A block that is being written. */
   private static final class Writing {
     final byte[] whole;
     final long base;
@@ -46,7 +46,7 @@ final class Workload {
   final Set<BlockKey> mayBeGone = new HashSet<>();
   private final Map<BlockKey, Writing> writing = new TreeMap<>();
 
-  /** Deleted for good; some come back, as a rebuild brings a block back to a disk. */
+  /** Durably deleted blocks. Some are written again, as by a rebuild. */
   private final List<BlockKey> gone = new ArrayList<>();
 
   private final Map<Long, Long> versions = new HashMap<>();
@@ -58,7 +58,7 @@ final class Workload {
     random = new Random(seed);
   }
 
-  /** Does one random thing. */
+  /** Performs one random operation. */
   void step(StoreWriter core, Compactor compactor) throws IOException {
     try {
       switch (random.nextInt(20)) {
@@ -180,10 +180,7 @@ final class Workload {
     }
   }
 
-  /**
-   * An older writer of a chunk is fenced off by a newer one, a base may be deleted: both end a
-   * writing. A full disk does too.
-   */
+  /** Abandons a write that was fenced by a newer epoch, lost its base, or hit a full disk. */
   private void giveUp(BlockKey key, AshlarException e) throws AshlarException {
     if (e.code() != ErrorCode.STALE_EPOCH
         && e.code() != ErrorCode.VERSION_GONE
@@ -212,13 +209,13 @@ final class Workload {
     try {
       core.delete(some);
     } catch (AshlarException e) {
-      // Refused as a whole: so few fit into one append.
+      // So few deletions fit into one append, so none of them was applied.
       mayBeGone.removeAll(some);
       throw e;
     }
   }
 
-  /** After a restart nothing is being written; what was not promised is now decided. */
+  /** After a restart, drops open writes and learns the outcome of unacknowledged operations. */
   void restarted(StoreState state) throws IOException {
     writing.clear();
     for (BlockKey key : mayBeGone) {

@@ -6,7 +6,7 @@ import dev.ashlar.lmdb.LmdbFile;
 import org.junit.jupiter.api.Test;
 
 class IndexCheckTest {
-  /** Seed 20447738385707 of DiskSweepTest: the disk could not be opened for it. */
+  /** An empty key once kept a disk from opening (DiskSweepTest, seed 20447738385707). */
   @Test
   void aKeyWithoutBytesIsDamage() {
     assertThrows(

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Appending to a real file, past the page cache where this file system can. */
+/** Appending to a real file, with direct I/O if the file system supports it. */
 class RealSegmentFileTest {
   private static final String NAME = SegmentName.of(1);
 
@@ -48,7 +48,7 @@ class RealSegmentFileTest {
     return bytes;
   }
 
-  /** Pieces of all sizes, syncs, cuts and reopenings in any order: the file is their sum. */
+  /** Random appends, syncs, truncations and reopenings, compared with a byte array. */
   @Test
   void syncedContentEqualsAppendedContent() throws IOException {
     long seed = Long.getLong("ashlar.seed", System.nanoTime());
@@ -81,7 +81,7 @@ class RealSegmentFileTest {
         default -> {
           byte[] a = random(random, 1 + random.nextInt(random.nextBoolean() ? 100 : 70_000));
           byte[] b = random(random, random.nextInt(5_000));
-          if (random.nextInt(4) == 0) { // large, and mostly where it need not be copied
+          if (random.nextInt(4) == 0) { // large, and mostly page-aligned
             int toPage = Math.floorMod(-length, DirectAppender.PAGE);
             a = random(random, random.nextInt(4) == 0 ? a.length : toPage);
             b = random(random, DirectAppender.UNCOPIED_BYTES + random.nextInt(2) * b.length);
@@ -123,7 +123,7 @@ class RealSegmentFileTest {
     file.close();
   }
 
-  /** A restarted server goes on in the segment where ranges were given back before. */
+  /** A restarted server appends to a segment in which holes were punched earlier. */
   @Test
   void freedSpaceStaysFreeWhenAppendingResumes() throws IOException {
     SegmentFile file = io.create(NAME);
@@ -138,7 +138,7 @@ class RealSegmentFileTest {
     again.close();
   }
 
-  /** A cut that took nothing but the padding of the last record harmed nothing. */
+  /** A truncation that removed only the last record's padding is harmless. */
   @Test
   void aFileThatLostItsPaddingIsContinued() throws IOException {
     byte[] bytes = random(new Random(3), 104);
@@ -155,7 +155,7 @@ class RealSegmentFileTest {
     assertArrayEquals(bytes, Arrays.copyOfRange(all, 104, 208));
   }
 
-  /** A killed process takes with it what only its memory holds. */
+  /** A kill loses any bytes that are only in the process's memory. */
   @Test
   void flushedBytesAreInTheFileWithoutASync() throws IOException {
     byte[] bytes = random(new Random(2), 100);
@@ -166,7 +166,7 @@ class RealSegmentFileTest {
     file.close();
   }
 
-  /** A hundred times, since the system may take pages of the cache back at any time. */
+  /** Tries up to 100 times, because the kernel may evict cached pages at any time. */
   @Test
   @EnabledOnOs(OS.LINUX)
   void cachedPagesAreReadWithoutBlocking() throws IOException {
@@ -193,7 +193,7 @@ class RealSegmentFileTest {
     assertEquals(List.of(), opened());
   }
 
-  /** Files of this directory that the process has open, a name each time it is. */
+  /** Returns the name of each segment file that is open, once per descriptor. */
   private List<String> opened() throws IOException {
     List<String> names = new ArrayList<>();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
@@ -211,7 +211,7 @@ class RealSegmentFileTest {
     return names;
   }
 
-  /** A scrub reads all of a disk, which has more segments than a process may open files. */
+  /** A scrub reads a whole disk, which may have more segments than the open-file limit. */
   @Test
   @EnabledOnOs(OS.LINUX)
   void readingManyFilesKeepsFewOpen() throws IOException {

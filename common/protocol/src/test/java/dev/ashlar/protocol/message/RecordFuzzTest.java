@@ -11,7 +11,7 @@ import java.util.Random;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Bad bytes lead to a DecodeException or to a message, to nothing else, and not to much memory. */
+/** Corrupt input either decodes or throws DecodeException, and allocates little memory. */
 class RecordFuzzTest {
   private static final List<Class<?>> MESSAGES = RandomRecords.members(Message.class);
 
@@ -19,7 +19,7 @@ class RecordFuzzTest {
   private final Random random = fuzz.random();
   private final RandomRecords records = new RandomRecords(fuzz.seed());
 
-  /** Makes the plans of all types, which takes memory of its own. */
+  /** Builds the codecs of all types first, so that their memory is not counted. */
   @BeforeAll
   static void warmUp() throws DecodeException {
     RandomRecords records = new RandomRecords(1);

@@ -3,16 +3,13 @@ package dev.ashlar.protocol.message;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Records as a program of an earlier or a later version would have them, and some with every kind
- * of component.
- */
+/** Test records: older and newer versions of a type, and some with every kind of component. */
 final class Shapes {
   private Shapes() {}
 
   record Old(long id, String name) {}
 
-  /** {@link Old}, years later. */
+  /** A later version of {@link Old}. */
   record New(
       long id,
       String name,

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** Machine-readable error reasons, and their compatibility with released versions. */
 class TypedErrorTest {
   private static AshlarException received(Failure sent) throws DecodeException {
     return ((Failure) RecordCodec.decodeMessage(RecordCodec.encodeMessage(sent))).exception();

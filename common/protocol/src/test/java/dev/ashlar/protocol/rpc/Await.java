@@ -4,7 +4,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/** Waits for what must become true. */
+/** Polls until a condition holds. */
 final class Await {
   private static final long LIMIT_NS = TimeUnit.SECONDS.toNanos(20);
 

@@ -67,7 +67,7 @@ final class EchoServer implements AutoCloseable {
     return "127.0.0.1:" + port();
   }
 
-  /** Answers the oldest of the kept requests. */
+  /** Answers the oldest {@code count} held requests. */
   void release(int count) {
     for (int i = 0; i < count; i++) {
       RpcRequest request = kept.remove();

@@ -19,6 +19,7 @@ import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+/** A client stops waiting for a silent master once another one leads. */
 @Timeout(120)
 final class FailoverWatchTest {
   private static final Duration DAY = Duration.ofDays(1);

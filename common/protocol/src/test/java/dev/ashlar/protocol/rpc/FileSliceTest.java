@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Answers that come from files, over both kinds of transport. */
+/** Replies whose payload is sent from files, with both epoll and NIO. */
 @ExtendWith(LeakCheck.class)
 class FileSliceTest {
   private static final int FILE_BYTES = 5 << 20;
@@ -141,7 +141,7 @@ class FileSliceTest {
         });
   }
 
-  /** A stopped process keeps its connection for ever: its kernel answers for it. */
+  /** The connection of a stopped process stays open, because its kernel still responds. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void handlerIsToldWhenTheOtherSideTakesNothing(boolean epoll) throws Exception {
@@ -175,7 +175,7 @@ class FileSliceTest {
         });
   }
 
-  /** Closed files are the handler's fault: the other side must not wait for ever. */
+  /** A closed file is a bug in the handler, but the client must not wait forever. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void closedFileEndsTheConnection(boolean epoll) throws Exception {

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Streams of changed frames and of noise end in frames or in garbage, nothing else, and take memory
- * for what came, not for what was announced.
+ * Fuzzes the frame reader. It must yield frames or report garbage, and allocate memory only for
+ * received bytes, not for announced lengths.
  */
 class FrameFuzzTest {
   private final Fuzz fuzz = new Fuzz(FrameFuzzTest.class, 256 << 10);
@@ -53,7 +53,7 @@ class FrameFuzzTest {
     fuzz.rounds(count, 50_000, () -> fuzz.change(stream(), this::feed));
   }
 
-  /** A header's length alone is no reason to take memory. */
+  /** An announced header length must not cause an allocation. */
   @Test
   void announcedHeadersTakeNoMemory() {
     ByteBuffer b = ByteBuffer.allocate(Frames.GREETING_BYTES + Frames.PREFIX_BYTES);

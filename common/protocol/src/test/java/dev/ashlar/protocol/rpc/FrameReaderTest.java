@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Frames cut at any place, with pauses anywhere, come out whole and in order. */
+/** Frames that are split at any offset, with pauses anywhere, arrive whole and in order. */
 @ExtendWith(LeakCheck.class)
 class FrameReaderTest {
   private final long seed = Seed.next();
@@ -91,7 +91,7 @@ class FrameReaderTest {
     }
   }
 
-  /** The socket is always full here, and fills whatever buffer it is given. */
+  /** The simulated socket always has enough data to fill the buffer that it is given. */
   @Test
   @SuppressWarnings("deprecation") // as in PayloadAllocator
   void ofAStreamOfPiecesNextToNothingIsCopied() {
@@ -133,10 +133,7 @@ class FrameReaderTest {
     }
   }
 
-  /**
-   * Gives the reader some bytes: as the socket does, into the buffer that is waiting for them if
-   * there is one.
-   */
+  /** Feeds bytes to the reader as a socket would, into its waiting buffer if it has one. */
   private void feed(EmbeddedChannel channel, FrameReader reader, ByteBuf stream) {
     ByteBuf wanting = random.nextInt(3) == 0 ? null : reader.directTarget();
     ByteBuf to;

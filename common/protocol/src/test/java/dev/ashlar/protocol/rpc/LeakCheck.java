@@ -9,10 +9,7 @@ import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/**
- * Fails a test class that loses a buffer or a request: collects what Netty's leak detector (at
- * level paranoid) reports.
- */
+/** Fails a test class that leaks a buffer or a request, using Netty's paranoid leak detector. */
 final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
   static final Queue<String> FOUND = new ConcurrentLinkedQueue<>();
 
@@ -28,7 +25,7 @@ final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
         });
   }
 
-  /** Reports to {@link #FOUND} what it otherwise would log. */
+  /** Adds leak reports to {@link #FOUND} instead of logging them. */
   private static final class Recorder<T> extends ResourceLeakDetector<T> {
     Recorder(Class<?> type, int samplingInterval) {
       super(type, samplingInterval);
@@ -63,7 +60,7 @@ final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
     }
   }
 
-  /** Lets the detector find what is lost by now: it looks when the next buffer is made. */
+  /** Forces leak detection, which runs on the first allocation after a garbage collection. */
   static void look() {
     for (int i = 0; i < 3; i++) {
       System.gc();

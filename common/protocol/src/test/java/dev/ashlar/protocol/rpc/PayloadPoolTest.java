@@ -17,7 +17,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** A slot has one owner, whose bytes stay; what nobody uses goes back to the system. */
+/** A pooled buffer keeps its bytes while it is held, and idle memory is freed. */
 @EnabledOnOs(OS.LINUX)
 @ExtendWith(LeakCheck.class)
 class PayloadPoolTest {
@@ -88,7 +88,7 @@ class PayloadPoolTest {
     assertEquals(1, later.size());
   }
 
-  /** Ends with a piece in its hands, as one does that leaves a reader open. */
+  /** A program that exits without releasing its buffer, as if it had left a reader open. */
   static final class Careless {
     public static void main(String[] arguments) {
       var _ = PayloadPool.buffer(SLOT_BYTES);

@@ -9,14 +9,14 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 
-/** One end of a connection that says whatever a test wants, byte by byte. */
+/** A raw socket through which a test sends and receives arbitrary bytes. */
 final class RawPeer implements AutoCloseable {
   private static final int PATIENCE_MS = 20_000;
   final DataInputStream in;
   final DataOutputStream out;
   private final Socket socket;
 
-  /** A frame as it came. */
+  /** A received frame. */
   record Frame(int kind, long id, Message message, byte[] payload) {}
 
   RawPeer(Socket socket) throws IOException {
@@ -69,12 +69,12 @@ final class RawPeer implements AutoCloseable {
     return new Frame(kind, id, RecordCodec.decodeMessage(ByteBuffer.wrap(header)), payload);
   }
 
-  /** Waits until the other side has closed the connection; what it still sent is dropped. */
+  /** Waits until the peer closes the connection, and discards any remaining input. */
   void awaitClosed() throws IOException {
     try {
       long _ = in.transferTo(java.io.OutputStream.nullOutputStream());
     } catch (java.net.SocketException e) {
-      // Reset: closed too.
+      // A reset counts as closed.
     }
   }
 

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Many clients, a server that comes and goes and answers late or never: every request ends, no
- * answer is mixed up, nothing leaks.
+ * Many clients call a server that restarts and replies late or never. Every request must complete,
+ * get its own reply, and leak nothing.
  */
 @ExtendWith(LeakCheck.class)
 class RpcChaosTest {
@@ -83,7 +83,7 @@ class RpcChaosTest {
     assertTrue(answered.get() > 0);
   }
 
-  /** Sends one request; checks and lets go of its answer when it comes. */
+  /** Sends one request, and checks and releases its reply on arrival. */
   private CompletableFuture<RpcReply> request(RpcClient client, String address, Random random) {
     long number = random.nextLong();
     int size = random.nextInt(random.nextInt(10) == 0 ? 200_000 : 500);

@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What servers, and networks, can do to a client. */
+/** How a client handles faulty servers and networks. */
 @ExtendWith(LeakCheck.class)
 class RpcClientFaultTest {
   private static final Duration LONG = EchoServer.TIMEOUT;
@@ -35,7 +35,7 @@ class RpcClientFaultTest {
     return new RpcClient("test", Role.MASTER);
   }
 
-  /** A client that is soon tired. */
+  /** Creates a client with the given limits and timeouts. */
   private static RpcClient hasty(
       int inFlight, int queued, Duration connectTimeout, Duration silence) {
     return new RpcClient(
@@ -258,7 +258,7 @@ class RpcClientFaultTest {
             CompletableFuture.runAsync(() -> assertDoesNotThrow(peer::awaitClosed));
         assertEquals(ErrorCode.TIMEOUT, RpcTest.code(first));
         for (int n = 0; n < 50 && !closed.isDone(); n++) {
-          RpcTest.code(ask(client, socket)); // the one after the end meets a new connection
+          RpcTest.code(ask(client, socket)); // after the close, a request reconnects
         }
         closed.get(20, TimeUnit.SECONDS);
       }
@@ -297,7 +297,7 @@ class RpcClientFaultTest {
           client.send(
               address(socket), new MasterRequest.StatFs(), RpcTest.direct(new byte[3]), LONG);
       try (RawPeer peer = new RawPeer(socket.accept())) {
-        // At once: the client may close after the first wrong byte.
+        // One write, because the client may close after the first wrong byte.
         peer.out.write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
         assertEquals(ErrorCode.UNAVAILABLE, RpcTest.code(answer));
         peer.awaitClosed();
@@ -330,7 +330,7 @@ class RpcClientFaultTest {
     }
   }
 
-  /** As when memory runs out: here there is no header to be decoded. */
+  /** A null header stands in for an unexpected failure, such as running out of memory. */
   @Test
   @SuppressWarnings("NullAway")
   void anAnswerThatFailsToBeDecodedIsATimeout() throws Exception {

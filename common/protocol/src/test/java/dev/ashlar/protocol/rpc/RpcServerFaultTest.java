@@ -22,7 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What clients can do to a server. */
+/** How a server handles faulty and hostile clients. */
 @ExtendWith(LeakCheck.class)
 class RpcServerFaultTest {
   private static final RpcOptions PLAIN = RpcOptions.DEFAULT;
@@ -61,7 +61,7 @@ class RpcServerFaultTest {
           }
           peer.out.write(bytes);
         } catch (IOException e) {
-          // It was quick to close.
+          // The server closed the connection first.
         }
       }
       client.call(server.address(), new MasterRequest.ReadLink(seed), EchoServer.TIMEOUT).close();
@@ -133,7 +133,7 @@ class RpcServerFaultTest {
           peer.send(kind, 1, new MasterRequest.StatFs(), new byte[100_000]);
           peer.awaitClosed();
         } catch (java.net.SocketException e) {
-          // Closed while it was being sent.
+          // The server closed the connection during the write.
         }
       }
     }
@@ -210,7 +210,7 @@ class RpcServerFaultTest {
     }
   }
 
-  /** The memory for it would be held for as long as that machine's connection lives. */
+  /** Otherwise, the request's buffer would be held for as long as the connection stays open. */
   @Test
   void clientWithAnUnfinishedRequestIsDisconnected() throws Exception {
     try (EchoServer server =
@@ -307,10 +307,7 @@ class RpcServerFaultTest {
     assertBounded(smallServer, 2, 60_000);
   }
 
-  /**
-   * Sends far more requests than {@code most}: no more than that many may reach the handler before
-   * it answers some.
-   */
+  /** Floods the server, and asserts that at most {@code most} requests are handled at once. */
   private void assertBounded(RpcOptions options, int most, int payloadBytes) throws Exception {
     try (EchoServer server = EchoServer.start(0, options);
         RpcClient eager = new RpcClient("eager", Role.MASTER, EventLoops.shared(), PLAIN)) {

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(LeakCheck.class)
 class RpcTest {
-  /** Runs out in a test, yet is long enough to send a request on a connection that stands. */
+  /** A timeout that tests let expire, but long enough to send on an open connection. */
   private static final Duration SHORT = Duration.ofSeconds(1);
 
   private EchoServer server;

@@ -13,11 +13,11 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Who is cut off, in time that the test makes. */
+/** Which connections are closed as stalled, on a fake clock. */
 class StallGuardTest {
   private static final int LIMIT_MS = 1000;
 
-  /** A socket that takes as many bytes as the test says. */
+  /** A socket that accepts only as many bytes as the test allows. */
   private static final class Narrow extends EmbeddedChannel {
     private long room;
 
@@ -35,7 +35,7 @@ class StallGuardTest {
       }
     }
 
-    /** Time goes by, a little at a time as for an event loop. */
+    /** Advances the clock in small steps, and runs the scheduled tasks. */
     void pass(int ms) {
       for (int i = 0; i < ms; i += 10) {
         advanceTimeBy(10, TimeUnit.MILLISECONDS);

@@ -29,7 +29,7 @@ final class TokenIssuerTest {
 
   private long wallMs = 1000;
 
-  /** A chunk may fill that slowly, and its bytes may be kept nowhere else. */
+  /** A chunk may take that long to fill, and the writer may have no other copy of its bytes. */
   @Test
   void writeTokenLastsADay() {
     Tokens tokens = signing().tokens(0);
@@ -38,7 +38,7 @@ final class TokenIssuerTest {
         86_401_000, tokens.issue(1, 1, BlockToken.READ | BlockToken.WRITE, 1, 1).expiresMs());
   }
 
-  /** A chunk server that knows a token need not prove it. */
+  /** A chunk server need not verify a token that it has seen before. */
   @Test
   void recentReadTokenIsReused() {
     TokenIssuer signing = signing();

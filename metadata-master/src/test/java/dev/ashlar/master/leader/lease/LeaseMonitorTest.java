@@ -26,7 +26,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Leases, pins and sessions, with a clock moved by hand. */
+/** Expiry of leases, pins and sessions, on a fake clock. */
 final class LeaseMonitorTest {
   private static final long SECOND = 1_000_000_000L;
   private static final Timing TIMING = with(Timing.DEFAULT, "leaseTimeout", Duration.ofSeconds(15));
@@ -106,7 +106,7 @@ final class LeaseMonitorTest {
     assertTrue(leases.pinned(5, wall));
   }
 
-  /** Whose leases are whose cannot be looked up then, but that they are wanted is heard. */
+  /** The leases' owners cannot be looked up during a stall, but renewals still count. */
   @Test
   void renewingClientKeepsItsLeasesWhileTheLogStalls() throws Exception {
     long epoch = lease("f");
@@ -134,12 +134,12 @@ final class LeaseMonitorTest {
     assertFalse(leases.pinned(5, wall));
   }
 
-  /** Else a file that somebody looks at again and again would keep all that it ever was. */
+  /** Otherwise, a file that is read again and again would keep all its old versions. */
   @Test
   void pinDoesNotHoldDataDeletedBeforeIt() {
     long minute = 60 * SECOND;
     wall = 1000 * SECOND;
-    pass(16); // else an earlier leader may know more
+    pass(16); // until pins from an earlier leader have expired
     leases.pinForRead(7, 5);
     assertTrue(leases.pinned(5, wall));
     assertFalse(leases.pinned(5, wall - 2 * minute));
@@ -171,7 +171,7 @@ final class LeaseMonitorTest {
     leases.renew(7, new long[0], new long[] {inode}, new long[] {ageMs});
   }
 
-  /** It may have been heard between the end of the pause and its being noticed. */
+  /** A renewal may arrive after a pause has ended, but before it is detected. */
   @Test
   void aPauseProlongsNothingThatWasRenewedSince() throws Exception {
     long epoch = lease("f");

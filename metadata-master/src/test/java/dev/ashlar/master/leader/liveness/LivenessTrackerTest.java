@@ -31,7 +31,7 @@ import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
 
-/** Who is alive, with a clock moved by hand. */
+/** The health of servers and disks as derived from heartbeats, on a fake clock. */
 final class LivenessTrackerTest {
   private static final Timing TIMING =
       Records.with(Timing.DEFAULT, "downAfter", Duration.ofSeconds(60));
@@ -50,7 +50,7 @@ final class LivenessTrackerTest {
     }
   }
 
-  /** A heartbeat, and what it proposes carried out. */
+  /** Sends a heartbeat, and applies the commands that it causes. */
   private List<LogCommand> beat(FakeServer s) {
     List<LogCommand> commands =
         assertDoesNotThrow(() -> liveness.recordHeartbeat(s.heartbeat())).commands();
@@ -188,7 +188,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.UP, health(other));
   }
 
-  /** It was pulled out of a server that runs on, and lists it as failed until its next start. */
+  /** The disk was pulled from a running server, which reports it as failed until it restarts. */
   @Test
   void aDiskThatWasPulledOutIsFoundWhereItIsNow() {
     register(s1);
@@ -205,7 +205,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.UP, health(other));
   }
 
-  /** It was put into another server for a moment, and is back. */
+  /** The disk was briefly in another server, and is back in its own. */
   @Test
   void aDiskThatCouldNotBeOpenedElsewhereIsFoundWhereItIsNow() {
     register(s1);
@@ -236,7 +236,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.LOST, health(other));
   }
 
-  /** Its list of disks would have those of the real one called lost. */
+  /** Accepting its list of disks would mark the real server's disks as lost. */
   @Test
   void aSecondServerOfTheSameNameIsRefused() {
     register(s1);
@@ -253,7 +253,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.LOST, health(s1), "the server moved, without its disk");
   }
 
-  /** It was on its way, or the master stood still, while the server was started with a new disk. */
+  /** The heartbeat was delayed while the server restarted with a new disk. */
   @Test
   void aLateHeartbeatOfAnEarlierProcessTakesNoDiskOutOfService() {
     register(s1);
@@ -265,7 +265,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.UP, health(later));
   }
 
-  /** Its clock was set back between the two starts, so it seems to be the earlier process. */
+  /** The clock was set back between two starts, so the new process looks like the older one. */
   @Test
   void serverIsEventuallyAcceptedAfterItsClockIsSetBack() {
     register(s1);
@@ -282,7 +282,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.UP, health(behind));
   }
 
-  /** Its clock was set back between the two starts: the earlier process seems to be the later. */
+  /** The clock was set back between two starts, so the old process looks like the newer one. */
   @Test
   void heartbeatOfAnEarlierProcessIsStaleRegardlessOfItsClock() {
     register(s1);
@@ -295,7 +295,7 @@ final class LivenessTrackerTest {
     assertEquals(Health.UP, health(later));
   }
 
-  /** It has heard neither before. */
+  /** The new leader has not heard from either process yet. */
   @Test
   void aNewLeaderTakesALateHeartbeatForNothingToo() {
     register(s1);

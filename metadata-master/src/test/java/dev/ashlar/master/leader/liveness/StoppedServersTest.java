@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
+/** When new chunks avoid a server that the leader cannot connect to. */
 final class StoppedServersTest {
   private final List<CompletableFuture<?>> probes = new ArrayList<>();
   private final Topology topology = servers("s1", "s2");

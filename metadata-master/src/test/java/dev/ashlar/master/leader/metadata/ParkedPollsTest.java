@@ -79,7 +79,7 @@ class ParkedPollsTest {
     }
   }
 
-  /** Asks again after each reply, as a client does. */
+  /** Polls again after each reply, as a client does. */
   private void watch(PosixRequest.ReadChanges request) {
     CompletableFuture<MasterReply> reply = new CompletableFuture<>();
     arrivals.add(new ParkedPolls.Poll(request, nowNs + request.waitMs() * MS, reply));

@@ -6,14 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Who is to blame when nothing is decided. */
+/** Detecting that the leader's own disk is the reason why nothing commits. */
 class DiskStallDetectorTest {
   private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
   private long now;
   private final DiskStallDetector watch = new DiskStallDetector(now);
 
-  /** For ten seconds, five looks in each. */
+  /** Polls the detector for ten seconds, five times a second. Returns the last stall time. */
   private long look(long synced, long... followers) {
     long held = 0;
     for (int i = 0; i < 50; i++) {

@@ -55,7 +55,7 @@ final class IncrementsTest {
     return SnapshotFiles.chain(SnapshotFiles.verified(snapshots(g, name)));
   }
 
-  /** Counts to 120, and waits until the leader's log begins far behind its only copy. */
+  /** Applies 120 commands, and waits until the leader's log starts well after its only copy. */
   private static String outgrowTheCopy(TestGroup g) throws Exception {
     g.count(COMMAND);
     g.leader().snapshot();

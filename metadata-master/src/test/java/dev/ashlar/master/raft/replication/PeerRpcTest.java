@@ -63,10 +63,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What masters tell each other, with real masters. */
+/** The RPCs between masters, including those with real Raft groups. */
 @Timeout(120)
 public final class PeerRpcTest {
-  /** Long enough for an answer that does not wait for the disk. */
+  /** Long enough for a reply that does not wait for the disk. */
   private static final Duration SOON = Duration.ofMillis(500);
 
   private static final Duration PATIENCE = Duration.ofSeconds(30);
@@ -91,7 +91,7 @@ public final class PeerRpcTest {
           "the follower to have everything",
           () -> group.get(follower).log().getFlushIndex() == leader.log().getNextIndex() - 1);
       long next = leader.log().getNextIndex();
-      // Its log cannot say that it is synced while this is held.
+      // Holding this lock keeps the follower's log from reporting a sync.
       synchronized (group.get(follower).acknowledgements()) {
         assertEquals(2, group.count("a"), "the other two are a majority");
         RaftLog log = group.get(follower).log();
@@ -125,7 +125,7 @@ public final class PeerRpcTest {
     try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS);
         HeldLog held = new HeldLog(group, group.followerName())) {
       AppendEntriesRequestProto request = held.replaceLastEntry();
-      // The library itself waits for the entries, but no longer once it has voted.
+      // Ratis itself waits for the entries, but only until it has voted.
       vote(group, held.other, held.master, request.getLeaderTerm() + 1);
       try (PeerServer voter =
           new PeerServer(
@@ -179,7 +179,7 @@ public final class PeerRpcTest {
             assertThrows(IOException.class, () -> ask("n1", me, entries, SOON));
             try {
               return !VOTE.equals(rpc.requestVote(VOTE_REQUEST));
-            } catch (IOException e) { // nobody is asked to vote for it any more
+            } catch (IOException e) { // it has stopped requesting votes
               return true;
             }
           });
@@ -193,7 +193,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /** The appender would wait for the lock that a leader holds while it waits for the appender. */
+  /** Otherwise, a deadlock: the leader holds a lock that the appender needs, and waits for it. */
   @Test
   void aHigherTermIsReportedByAnotherThreadThanTheAppenders() throws Exception {
     String follower = "127.0.0.1:" + Ports.free();
@@ -225,7 +225,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /** A library that is starting throws. Nobody would hear of this master again. */
+  /** Ratis throws while it starts. Pending entries would keep this master from campaigning. */
   @Test
   void entriesRejectedByRatisAreNotAwaited() throws Exception {
     String me = "127.0.0.1:" + Ports.free();
@@ -250,10 +250,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /**
-   * It answers nobody while it syncs the last part. A part that did not arrive before says nothing
-   * about that.
-   */
+  /** It cannot reply while it syncs the last part. An earlier failed part must not count. */
   @Test
   void aNewMasterThatSyncsItsSnapshotIsNotGivenUp() throws Exception {
     String newcomer = "127.0.0.1:" + Ports.free();
@@ -292,9 +289,9 @@ public final class PeerRpcTest {
   }
 
   /**
-   * The leader's side of a new master that was silent for long.
+   * Fakes the leader's appender for a joining master that has long been silent.
    *
-   * @param patient completed when the leader goes on waiting, failed when it has it given up
+   * @param patient completes if the leader keeps waiting, and fails if it gives up
    */
   private static LogAppender joining(RaftRpcRequestProto head, CompletableFuture<Void> patient) {
     FollowerInfo follower =
@@ -364,7 +361,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /** Else one master would count as two. */
+  /** Otherwise, one master could count as two members. */
   @Test
   void aMasterAnswersOnlyUnderItsOwnName() throws Exception {
     try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
@@ -472,7 +469,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /** It goes on to say that it leads, which needs no disk. */
+  /** It still sends heartbeats, because they need no disk. */
   @Test
   void leaderWithAHangingDiskIsReplaced() throws Exception {
     try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
@@ -498,7 +495,7 @@ public final class PeerRpcTest {
         .anyMatch(frame -> frame.getMethodName().equals("awaitSynced"));
   }
 
-  /** A master without the others, whose log neither writes nor cuts anything until released. */
+  /** An isolated master whose log worker neither writes nor truncates until it is released. */
   private static final class HeldLog implements AutoCloseable {
     private static final String POINT = "SegmentedRaftLogWorker.runWorker";
 
@@ -529,7 +526,7 @@ public final class PeerRpcTest {
       }
     }
 
-    /** Sends what a leader of the next term would that never had the last entry. */
+    /** Replaces the last entry, as would a next-term leader that never had that entry. */
     AppendEntriesRequestProto replaceLastEntry() throws IOException {
       RatisReplicator replicator = group.get(master);
       RaftLog log = replicator.log();
@@ -561,7 +558,7 @@ public final class PeerRpcTest {
     }
   }
 
-  /** Master n1 on a library that answers as it is told. */
+  /** Creates the RPC layer of master n1 on a fake Ratis server with the given answers. */
   public static PeerRpc rpc(String address, Map<String, Object> library) throws IOException {
     return new PeerRpc(
         fake(RaftServer.class, library),
@@ -574,7 +571,7 @@ public final class PeerRpcTest {
             null));
   }
 
-  /** Each method returns what stands under its name, or fails. */
+  /** Creates a fake whose methods return the value under their name, or throw without one. */
   public static <T> T fake(Class<T> type, Map<String, Object> answers) {
     return fake(type, method -> Objects.requireNonNull(answers.get(method)));
   }
@@ -596,7 +593,7 @@ public final class PeerRpcTest {
         hostPort.substring(0, colon), Integer.parseInt(hostPort.substring(colon + 1)));
   }
 
-  /** Asks for a vote as a master would that has everything. */
+  /** Requests a vote as a candidate with an up-to-date log. */
   private static void vote(TestGroup group, String candidate, String from, long term)
       throws IOException {
     RequestVoteRequestProto request =

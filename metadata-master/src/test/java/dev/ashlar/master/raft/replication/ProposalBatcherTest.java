@@ -21,9 +21,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/**
- * Which commands share an entry. The log takes what it is given, and answers when it is told to.
- */
+/** Which commands share a log entry. The fake log completes entries when the test says so. */
 final class ProposalBatcherTest {
   private static final Duration LONG = Duration.ofSeconds(60);
   private static final int IN_FLIGHT = 2;
@@ -91,7 +89,7 @@ final class ProposalBatcherTest {
     }
   }
 
-  /** Whoever was answered comes again. */
+  /** Clients often send again right after a reply, so the batcher waits for them. */
   @Test
   void anEntryWaitsForAsManyCommandsAsWereAnswered() throws Exception {
     try (ProposalBatcher g = grouper(LONG)) {
@@ -153,7 +151,7 @@ final class ProposalBatcherTest {
     assertArrayEquals(new byte[] {(byte) (number - 1)}, outcome(reply));
   }
 
-  /** Until its thread has taken a command and waits for more. */
+  /** Waits until the batcher's thread has taken a command and is waiting for more. */
   private static void awaitGathering() {
     long deadline = System.nanoTime() + LONG.toNanos();
     while (Thread.getAllStackTraces().entrySet().stream()
@@ -184,7 +182,7 @@ final class ProposalBatcherTest {
     }
   }
 
-  /** A master that leads and submits nothing would keep everybody waiting. */
+  /** A leader that can no longer submit entries would block every client. */
   @Test
   void anErrorWhileItSubmitsStopsTheMaster() throws Exception {
     OutOfMemoryError error = new OutOfMemoryError("a test");
@@ -209,7 +207,7 @@ final class ProposalBatcherTest {
     return reply.get(LONG.toSeconds(), TimeUnit.SECONDS);
   }
 
-  /** Leaves the grouper with nothing under way after {@code count} answers. */
+  /** Leaves the batcher idle, just after it has answered {@code count} commands. */
   private void fill(ProposalBatcher g, int count) throws InterruptedException {
     List<Appended> underWay = new ArrayList<>();
     for (int i = 0; i < IN_FLIGHT; i++) {
@@ -220,7 +218,7 @@ final class ProposalBatcherTest {
     underWay.getFirst().succeed();
     Appended filled = next();
     assertEquals(count - 1, filled.size());
-    underWay.getLast().succeed(); // only now is it certain to count for the next entry
+    underWay.getLast().succeed(); // late, so that it counts for the next entry
     filled.succeed();
   }
 }

@@ -39,7 +39,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The replicated log, its store and its traps, with real sockets and files. */
+/** The replicated log and its store under faults, with real sockets and files. */
 final class RatisReplicatorTest {
   @TempDir Path dir;
 
@@ -177,7 +177,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** A tick may copy the page between the look at the file and the damage: then once more. */
+  /** Corrupts the store until a read fails. Retries, since a tick may copy the page in between. */
   private static boolean damagedWhileRead(TestGroup g) throws Exception {
     for (int i = 0; i < 50; i++) {
       g.get("n1").store().checkpoint();
@@ -200,7 +200,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** Changes the value of counter x wherever it is this one. */
+  /** Corrupts every occurrence of this value of counter x in the file. */
   private static void flipValue(Path file, String value) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     byte[] wanted = ("x" + value).getBytes(UTF_8);
@@ -271,7 +271,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** Half of the last entry never reached the disk. */
+  /** Simulates a torn write of the last entry. */
   private static void tear(Path segment) throws IOException {
     byte[] bytes = Files.readAllBytes(segment);
     int end = bytes.length;
@@ -346,7 +346,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** The snapshot has its name, but the log that it replaces is still there. */
+  /** The snapshot file is in place, but the log that it replaces still exists. */
   @Test
   void followerRecoversFromAKillDuringSnapshotInstallation() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, small())) {
@@ -385,7 +385,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** Else it would vote again after its next start, or be refused for its log. */
+  /** Otherwise, it could vote twice after a restart, or be refused because of its log. */
   @Test
   void masterStopsIfItCannotWriteItsTerm() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
@@ -405,7 +405,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** Else it would live on, and perhaps call itself the leader for ever. */
+  /** Otherwise, the process would keep running, and might claim to lead forever. */
   @Test
   void masterStopsWhenRatisCloses() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
@@ -416,7 +416,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /** Without it the library would never apply anything, and the master could lead all the same. */
+  /** Without the snapshot, Ratis would apply nothing, yet the master could still be elected. */
   @Test
   void aMasterThatLacksASnapshotAndCannotMakeOneIsRefused() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, small())) {
@@ -457,9 +457,7 @@ final class RatisReplicatorTest {
     }
   }
 
-  /**
-   * It dies, or is lost to the network, while it catches up; and there is always something to do.
-   */
+  /** The member dies or is partitioned while it catches up, and the leader is never idle. */
   @Test
   void aNewMemberThatFallsSilentIsGivenUpOnABusyCluster() throws Exception {
     AtomicBoolean done = new AtomicBoolean();

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
 
-/** Until when reads may skip the log. */
+/** How long the leader may serve reads without a log entry. */
 final class ReadLeaseTest {
   private final ReadLease lease = new ReadLease(100, true);
 

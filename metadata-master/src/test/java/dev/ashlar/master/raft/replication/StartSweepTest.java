@@ -49,10 +49,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Every file of a master that was stopped is damaged at every kind of place, in every way. The
- * master must refuse to take part, in a sentence that says what to do, or still have all it
- * promised: the whole log, its vote, the members, and a store with the very same content, or none
- * and what it is made from.
+ * Damages each file of a stopped master in many ways. The master must either refuse to start and
+ * name a remedy, or still have all acknowledged state: the log, its vote, the members, and an
+ * identical store or the means to rebuild it.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class StartSweepTest {
@@ -72,7 +71,7 @@ final class StartSweepTest {
   private Applied applied = Applied.NOTHING;
   private Vote vote = new Vote(0, false, 0);
 
-  /** One thing that happened to one file. */
+  /** One kind of damage to one file. */
   private record Harm(Path file, String what, Change change) {}
 
   @FunctionalInterface
@@ -80,7 +79,7 @@ final class StartSweepTest {
     void to(Path file) throws IOException;
   }
 
-  /** Several log files of several terms, a snapshot with increments, a store. */
+  /** Creates log files of several terms, a snapshot with increments, and a store. */
   @BeforeAll
   void fill(@TempDir Path dir) throws Exception {
     System.out.println("StartSweepTest: -Dashlar.seed=" + seed);
@@ -161,7 +160,7 @@ final class StartSweepTest {
     }
   }
 
-  /** The same after a restart of the machine, with a store that was synced and one that was not. */
+  /** Repeats the sweep after a reboot, with a synced and an unsynced store. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void acknowledgedStateSurvivesDamageAndAReboot(boolean synced) throws IOException {
@@ -220,7 +219,7 @@ final class StartSweepTest {
     return harms;
   }
 
-  /** A place before the limit, rather one that is in use than not: much of a store is zeros. */
+  /** Picks an offset below the limit, preferably of a non-zero byte: a store is mostly zeros. */
   private long used(Path file, long limit) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     long at = random.nextLong(limit);
@@ -265,7 +264,7 @@ final class StartSweepTest {
     store(copy, log.first(), what);
   }
 
-  /** What is left of the store is right, or else there is a snapshot or a log from the start. */
+  /** Asserts that the store is intact, or can be rebuilt from the snapshot and the log. */
   private void store(Path dir, long first, String what) throws IOException {
     Path live = dir.resolve("live");
     if (Files.exists(live)) {
@@ -291,7 +290,7 @@ final class StartSweepTest {
     repairs++;
   }
 
-  /** Looks as a start does. @return the refusal, null if there was none */
+  /** Runs the startup checks. Returns the error message, or null if they pass. */
   private @Nullable String accepted(Path dir) throws IOException {
     try {
       AcknowledgementFile promises;
@@ -338,7 +337,7 @@ final class StartSweepTest {
     return all;
   }
 
-  /** It was killed right after a snapshot, which takes the place of everything before. */
+  /** The master was killed right after a snapshot, which replaced all earlier entries. */
   @Test
   void aLogWithoutEntriesIsOne() throws IOException {
     Path log = Files.createDirectory(root.resolve("begun")).resolve("log_inprogress_500");
@@ -348,7 +347,7 @@ final class StartSweepTest {
     assertEquals("RaftLog1", Files.readString(log));
   }
 
-  /** Files that are worth nothing, but in whose place the library must be able to write. */
+  /** The content of these files does not matter, but Ratis must be able to write them. */
   @Test
   void aFolderWhereAFileIsWrittenIsDamage() throws IOException {
     Path copy = root.resolve("folders");
@@ -366,9 +365,7 @@ final class StartSweepTest {
     }
   }
 
-  /**
-   * It was killed between the two names that a list of members gets; the one before was new, too.
-   */
+  /** The master was killed before the last rename of a new member list. */
   @Test
   void aListOfMembersThatOnlyLackedItsNameGetsIt() throws IOException {
     Path copy = root.resolve("renamed");
@@ -395,7 +392,7 @@ final class StartSweepTest {
     assertEquals(size, Files.size(last));
   }
 
-  /** What a power cut leaves of an entry that was being written. */
+  /** A power cut interrupted the write of an entry. */
   @Test
   void unwrittenTailIsTruncatedAfterAPowerCut() throws IOException {
     List<Change> cuts =
@@ -418,7 +415,7 @@ final class StartSweepTest {
     }
   }
 
-  /** Without promises to go by, as in a directory of an older program, nothing is cut off. */
+  /** Without an acknowledgement file, as after an older release, nothing is truncated. */
   @Test
   void whereNothingIsKnownNothingIsCutOff() throws IOException {
     Path copy = root.resolve("old");
@@ -475,7 +472,7 @@ final class StartSweepTest {
     }
   }
 
-  /** The library itself would start with each of these, without the last entries. */
+  /** Ratis alone would start after each kind of damage, and silently lose the last entries. */
   @Test
   void damageThatRatisTakesForTheEndOfTheLogIsDetected() throws IOException {
     Path last = lastSegment(good);
@@ -510,7 +507,7 @@ final class StartSweepTest {
     assertEquals(null, accepted(copy));
   }
 
-  /** They come with a snapshot, so no entry of the log has them. */
+  /** The new members arrive with a snapshot, so no log entry has them. */
   @Test
   void recentMembershipChangeIsDistinguishedFromDamage() throws IOException {
     Path copy = root.resolve("members");
@@ -527,7 +524,7 @@ final class StartSweepTest {
     assertEquals(null, accepted(copy), "The members that were noted");
   }
 
-  /** It had arrived in part, or was being put in place of older ones. */
+  /** The snapshot had arrived in part, or was replacing older ones. */
   @Test
   void remainsOfAnInterruptedSnapshotAreDeleted() throws IOException {
     Path copy = root.resolve("interrupted");
@@ -604,7 +601,7 @@ final class StartSweepTest {
     write(file, at, new byte[(int) length]);
   }
 
-  /** An entry of the right form, with a checksum that is wrong. */
+  /** Returns a well-formed entry with a wrong checksum. */
   private byte[] wrongEntry() {
     byte[] bytes = new byte[WRONG_BYTES];
     random.nextBytes(bytes);

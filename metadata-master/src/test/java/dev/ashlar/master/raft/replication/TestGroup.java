@@ -30,8 +30,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 
 /**
- * Replicators in one JVM whose state machine counts: a command names a counter, the reply is how
- * often it was seen. "bug" is a command that fails.
+ * A Raft group in one JVM with a counting state machine. A command names a counter, and the reply
+ * is its new value. The command "bug" fails.
  */
 public final class TestGroup implements AutoCloseable {
   public static final RaftSettings SETTINGS =
@@ -145,7 +145,7 @@ public final class TestGroup implements AutoCloseable {
     return running.keySet().stream().filter(n -> !n.equals(leader)).findFirst().orElseThrow();
   }
 
-  /** Counts until it is decided. A repetition after an unknown outcome may count twice. */
+  /** Increments a counter, retrying until it commits. A retry may count twice. */
   public int count(String counter) {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     while (System.nanoTime() - deadline < 0) {

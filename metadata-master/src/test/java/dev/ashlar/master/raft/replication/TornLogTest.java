@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A lone master whose machine lost power while it wrote its log. */
+/** A single master that lost power while it wrote its log. */
 final class TornLogTest {
   private static final int SECTOR = 512;
 
@@ -119,7 +119,7 @@ final class TornLogTest {
     }
   }
 
-  /** As the next start finds it, on a machine that was started again. */
+  /** Recreates the directory as the first start after a power cut finds it. */
   private void afterPowerCut(Path dir, Path log, byte[] left) throws IOException {
     try (Stream<Path> files = Files.walk(dir)) {
       for (Path file : files.filter(Files::isRegularFile).toList()) {

@@ -41,11 +41,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What masters ask each other over real sockets, and the answers, changed: understood, or refused
- * by the exception that says so.
+ * Fuzzes the requests and replies between masters over real sockets. Each must be parsed or
+ * rejected with the expected exception.
  */
 final class PeerFuzzTest {
-  /** A question that was refused by what may refuse it. */
+  /** Matches a refusal that was caused by an expected exception. */
   private static final Pattern REFUSAL =
       Pattern.compile(
           "Master n1 refuses: \\S*(IOException|InvalidProtocolBufferException\\S*|IllegalStateException): .+",
@@ -69,14 +69,14 @@ final class PeerFuzzTest {
   }
 
   /**
-   * What masters ask each other, and the answer.
+   * A request between masters and its reply.
    *
-   * @param asked what asks it
+   * @param asked sends the request
    */
   private record Exchange(
       byte kind, MessageLite question, MessageLite answer, Callable<Object> asked) {}
 
-  /** Master n1 is asked, and asks. */
+  /** Fuzzes both the requests that master n1 receives and the replies that it gets. */
   private void messages(int count) throws IOException {
     String address = "127.0.0.1:" + Ports.free();
     String other = "127.0.0.1:" + Ports.free();
@@ -144,7 +144,7 @@ final class PeerFuzzTest {
             () -> rpc.startLeaderElection(election)));
   }
 
-  /** A library that is content with anything, in term 1. */
+  /** The answers of a fake Ratis server in term 1 that accepts every request. */
   private Map<String, Object> content() {
     RaftServer.Division division =
         PeerRpcTest.fake(
@@ -173,7 +173,7 @@ final class PeerFuzzTest {
         "startLeaderElection", StartLeaderElectionReplyProto.getDefaultInstance());
   }
 
-  /** Sets every field, of a choice the first one. */
+  /** Sets every field, and the first alternative of each oneof. */
   private static <B extends Message.Builder> B filled(B message) {
     for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
       if (field.getContainingOneof() != null && message.hasOneof(field.getContainingOneof())) {
@@ -200,7 +200,7 @@ final class PeerFuzzTest {
     return message;
   }
 
-  /** Bytes that go out as they are. */
+  /** Wraps bytes as a message that is sent unchanged. */
   private static MessageLite raw(byte[] bytes) {
     return (MessageLite)
         Proxy.newProxyInstance(

@@ -126,7 +126,7 @@ final class PeerLinkTest {
           return QUESTION;
         });
     try (PeerLink link = link()) {
-      link.call(PeerMessage.VOTE, QUESTION, PATIENCE); // leaves a connection to be used again
+      link.call(PeerMessage.VOTE, QUESTION, PATIENCE); // leaves a reusable connection
       CompletableFuture<byte[]> answer =
           CompletableFuture.supplyAsync(() -> {
             try {
@@ -165,7 +165,7 @@ final class PeerLinkTest {
     }
   }
 
-  /** The library's threads would take that for their own end, and be started anew each time. */
+  /** Ratis threads would take an interrupt for a shutdown, and be restarted after each timeout. */
   @Test
   void timeoutIsNotReportedAsAnInterrupt() throws Exception {
     try (ServerSocket hangs = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
