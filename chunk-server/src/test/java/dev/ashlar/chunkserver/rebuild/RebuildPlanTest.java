@@ -47,7 +47,7 @@ class RebuildPlanTest {
   }
 
   @Test
-  void refusesTasksThatMakeNoSense() {
+  void refusesInvalidTasks() {
     assertCode(ErrorCode.INVALID, task("nonsense", 9, 0, 1));
     assertCode(ErrorCode.INVALID, task("rs-6-3", 8, 0, 1));
     assertCode(ErrorCode.INVALID, task("rs-6-3", 9, 9, 1));
@@ -56,7 +56,7 @@ class RebuildPlanTest {
   }
 
   @Test
-  void saysSoWhenTooFewSourcesAreKnown() {
+  void reportsTooFewSources() {
     Task.Rebuild t = task("rs-6-3", 9, 0, 48 << 20);
     List<BlockPlace> places = new ArrayList<>(t.sources());
     for (int i = 1; i <= 3; i++) {
@@ -68,7 +68,7 @@ class RebuildPlanTest {
   }
 
   @Test
-  void needsNoOthersIfTheBlockItselfIsSomewhere() throws AshlarException {
+  void needsNoOtherSourcesIfACopyOfTheBlockExists() throws AshlarException {
     Task.Rebuild t = task("mirror-2", 2, 0, 100);
     List<BlockPlace> places = List.of(new BlockPlace("s:1", 5, true), BlockPlace.NOWHERE);
     assertEquals(

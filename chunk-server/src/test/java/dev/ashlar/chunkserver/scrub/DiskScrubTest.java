@@ -168,7 +168,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void aSearchThatWasKilledStartsOver() throws IOException {
+  void fullPassStartsOverAfterAKill() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(7);
@@ -181,7 +181,7 @@ class DiskScrubTest {
   }
 
   @Test
-  void onlyDamageWhereTheSearchHasBeenAsksForAnotherOne() throws IOException {
+  void onlyDamageBehindAFullPassTriggersAnother() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     scrub.damaged(key(2));

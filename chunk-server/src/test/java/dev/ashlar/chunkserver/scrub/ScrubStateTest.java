@@ -19,7 +19,7 @@ class ScrubStateTest {
 
   /** With a corrupt state file, the scrub either resumes or starts a new round. */
   @Test
-  void noFileKeepsADiskFromItsScrub(@TempDir Path dir) throws IOException {
+  void corruptStateFileNeverStopsTheScrub(@TempDir Path dir) throws IOException {
     BlockKey block = new BlockKey(5, 2, 1);
     ScrubState state =
         ScrubState.fresh(100).checked(block, 77).with(FullPass.from(200).checked(block, 3));

@@ -141,7 +141,7 @@ class BlockReporterTest {
     assertTrue(sizes.stream().allMatch(n -> n <= 500), sizes::toString);
   }
 
-  private List<Long> left() throws AshlarException {
+  private List<Long> remainingBlocks() throws AshlarException {
     return store.list(null, 10).blocks().stream().map(b -> b.block().chunk()).toList();
   }
 
@@ -157,7 +157,7 @@ class BlockReporterTest {
         reports.stream()
             .map(r -> r.blocks().stream().map(b -> b.block().chunk()).toList())
             .toList());
-    assertEquals(List.of(), left(), "the verdict on each part counts");
+    assertEquals(List.of(), remainingBlocks(), "the verdict on each part counts");
   }
 
   @Test
@@ -195,26 +195,26 @@ class BlockReporterTest {
   @Test
   void unreferencedBlocksAreDeleted() throws Exception {
     report(() -> {});
-    assertEquals(List.of(), left());
+    assertEquals(List.of(), remainingBlocks());
   }
 
   @Test
   void blockRewrittenByANewLeaseIsKept() throws Exception {
     report(() -> write(FIRST, 6));
-    assertEquals(List.of(1L), left());
+    assertEquals(List.of(1L), remainingBlocks());
   }
 
   @Test
   void blockWithALaterRebuildOrderIsKept() throws Exception {
     report(() -> tasks.accept(rebuild(SECOND)));
-    assertEquals(List.of(2L), left());
+    assertEquals(List.of(2L), remainingBlocks());
   }
 
   @Test
   void blockRebuiltDuringTheReportIsKept() throws Exception {
     report(() -> {}, 10, rebuiltBefore("stat", SECOND));
     assertEquals("", outbox.next().results().getFirst().outcome());
-    assertEquals(List.of(1L), left());
+    assertEquals(List.of(1L), remainingBlocks());
   }
 
   @Test
@@ -222,7 +222,7 @@ class BlockReporterTest {
     report(() -> {}, 10, rebuiltBefore("delete", List.of(FIRST, SECOND)));
     String outcome = outbox.next().results().getFirst().outcome();
     assertTrue(outcome.startsWith("RETRY"), outcome);
-    assertEquals(List.of(), left());
+    assertEquals(List.of(), remainingBlocks());
     outbox.acknowledge(outbox.next());
     tasks.accept(rebuild(FIRST));
     assertEquals(true, news.poll(30, TimeUnit.SECONDS));

@@ -61,11 +61,11 @@ class DiskMonitorTest {
             }));
   }
 
-  private static DiskMonitor minder(ServedDisk disk) {
-    return minder(disk, TIMING, RealWorld.INSTANCE);
+  private static DiskMonitor monitor(ServedDisk disk) {
+    return monitor(disk, TIMING, RealWorld.INSTANCE);
   }
 
-  private static DiskMonitor minder(ServedDisk disk, Timing timing, World world) {
+  private static DiskMonitor monitor(ServedDisk disk, Timing timing, World world) {
     return new DiskMonitor("test", disk, timing, new HeartbeatOutbox(() -> {}), () -> {}, world);
   }
 
@@ -90,10 +90,10 @@ class DiskMonitorTest {
             }
             throw new OutOfMemoryError("simulated");
           };
-      DiskMonitor minder = minder(served(with(store, Map.of("check", check))));
-      minder.start();
+      DiskMonitor monitor = monitor(served(with(store, Map.of("check", check))));
+      monitor.start();
       assertTrue(looks.await(30, TimeUnit.SECONDS), "The disk is not looked at any more");
-      assertTrue(minder.stop());
+      assertTrue(monitor.stop());
     }
   }
 
@@ -105,18 +105,18 @@ class DiskMonitorTest {
     try (DiskSet disks =
         DiskSet.open("test", List.of(path), _ -> null, opener, RealWorld.INSTANCE)) {
       ServedDisk disk = disks.all().getFirst();
-      DiskMonitor minder = minder(disk);
+      DiskMonitor monitor = monitor(disk);
       busy.set(TIMING.diskHang().toNanos());
-      minder.detectHang();
+      monitor.detectHang();
       assertEquals(DiskState.UP, disk.report().state());
       assertSame(disk, disks.inService(disk.id()));
       busy.set(TIMING.diskHang().toNanos() + 1);
-      minder.detectHang();
+      monitor.detectHang();
       assertEquals(DiskState.FAILED, disk.report().state());
       AshlarException e = assertThrows(AshlarException.class, () -> disks.inService(disk.id()));
       assertEquals(ErrorCode.DISK_FAILED, e.code());
       busy.set(0);
-      minder.detectHang();
+      monitor.detectHang();
       assertEquals(DiskState.UP, disk.report().state());
       assertSame(disk, disks.inService(disk.id()));
     }
@@ -130,18 +130,18 @@ class DiskMonitorTest {
     long second = TimeUnit.SECONDS.toNanos(1);
     try (DiskStore store = open()) {
       ServedDisk disk = served(with(store, Map.of("busyNs", passedNs::get)));
-      DiskMonitor minder = minder(disk, TIMING, world);
-      minder.detectHang();
+      DiskMonitor monitor = monitor(disk, TIMING, world);
+      monitor.detectHang();
       passedNs.addAndGet(180 * second);
       for (int i = 0; i < 120; i++) {
-        minder.detectHang();
+        monitor.detectHang();
         assertEquals(DiskState.UP, disk.report().state());
         passedNs.addAndGet(second);
       }
-      minder.detectHang();
+      monitor.detectHang();
       assertEquals(DiskState.FAILED, disk.report().state(), "It had its time");
       passedNs.addAndGet(180 * second);
-      minder.detectHang();
+      monitor.detectHang();
       assertEquals(DiskState.FAILED, disk.report().state(), "It has not answered since");
     }
   }
@@ -166,8 +166,8 @@ class DiskMonitorTest {
             checks.release();
             return List.of();
           };
-      DiskMonitor minder =
-          minder(
+      DiskMonitor monitor =
+          monitor(
               served(with(store, Map.of("verify", verify))),
               new Timing(
                   TIMING.heartbeat(),
@@ -176,13 +176,13 @@ class DiskMonitorTest {
                   Duration.ofMillis(100),
                   TIMING.scrubBytesPerSecond()),
               world);
-      minder.start();
+      monitor.start();
       assertTrue(checks.tryAcquire(30, TimeUnit.SECONDS));
       backMs.set(TimeUnit.DAYS.toMillis(1));
       checks.drainPermits();
       // One check may have started before the clock changed.
       assertTrue(checks.tryAcquire(3, 30, TimeUnit.SECONDS), "The scrub stands still");
-      assertTrue(minder.stop());
+      assertTrue(monitor.stop());
     }
   }
 

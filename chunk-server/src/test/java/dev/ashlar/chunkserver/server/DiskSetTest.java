@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskSetTest {
   @Test
   @Timeout(60)
-  void aDiskThatHangsWhenItIsOpenedDoesNotKeepTheOthersFromBeingServed(@TempDir Path dir)
+  void diskThatHangsOnOpenDoesNotBlockOtherDisks(@TempDir Path dir)
       throws IOException {
     DiskDir good = new DiskDir(dir.resolve("good"), 0);
     DiskDir hangs = new DiskDir(dir.resolve("hangs"), 0);
@@ -47,7 +47,7 @@ class DiskSetTest {
           if (d.equals(hangs)) {
             known.accept(7);
             await(hung);
-            return telling(store(d), closed);
+            return signalingClose(store(d), closed);
           }
           return store(d);
         };
@@ -78,7 +78,7 @@ class DiskSetTest {
   void slowlyOpeningDiskIsReportedAndEntersService(@TempDir Path dir) throws Exception {
     CountDownLatch recovered = new CountDownLatch(1);
     ChunkServerEnvironment real = new RealChunkServerEnvironment();
-    World hasty =
+    World impatientWorld =
         with(
             World.class,
             real.world(),
@@ -92,13 +92,13 @@ class DiskSetTest {
                   return real.world()
                       .await((CompletableFuture<?>) arguments[0], (long) arguments[1]);
                 }));
-    ChunkServerEnvironment outside =
+    ChunkServerEnvironment environment =
         with(
             ChunkServerEnvironment.class,
             real,
             Map.of(
                 "world",
-                _ -> hasty,
+                _ -> impatientWorld,
                 "open",
                 arguments -> {
                   DiskHome home = DiskHome.of(((DiskDir) arguments[0]).path());
@@ -108,7 +108,7 @@ class DiskSetTest {
                 }));
     try (ServerFixture f = new ServerFixture(dir)) {
       DiskHome.of(f.disk("s", 0)).close();
-      f.servers.add(ChunkServer.start(f.config("s", 1), outside));
+      f.servers.add(ChunkServer.start(f.config("s", 1), environment));
       DiskReport opening = f.master.heartbeat("s", h -> h.disks().size() == 1).disks().getFirst();
       assertEquals(DiskState.OPENING, opening.state());
       recovered.countDown();
@@ -118,7 +118,7 @@ class DiskSetTest {
 
   /** An operator may leave both a dying disk and its copy in the server. They have the same id. */
   @Test
-  void aCopyOfADiskIsNotServedBesideIt(@TempDir Path dir) throws Exception {
+  void copyOfADiskIsNotServedAlongWithTheOriginal(@TempDir Path dir) throws Exception {
     DiskDir original = new DiskDir(dir.resolve("original"), 0);
     DiskDir copy = new DiskDir(dir.resolve("copy"), 0);
     store(original).close();
@@ -139,7 +139,7 @@ class DiskSetTest {
   /** Otherwise, one hung disk would force all disks to scan their logs after a reboot. */
   @Test
   @Timeout(60)
-  void whereOneHangsAtTheEndTheOthersKeepTheirIndexes(@TempDir Path dir) throws Exception {
+  void otherDisksSyncTheirIndexesWhenOneHangsAtShutdown(@TempDir Path dir) throws Exception {
     DiskDir good = new DiskDir(dir.resolve("good"), 0);
     DiskDir hangs = new DiskDir(dir.resolve("hangs"), 0);
     CountDownLatch hung = new CountDownLatch(1);
@@ -167,7 +167,7 @@ class DiskSetTest {
 
   /** Otherwise, the server would treat the cluster as new forever. */
   @Test
-  void aDiskThatCannotJoinDoesNotKeepTheClusterFromBeingKnown(@TempDir Path dir) throws Exception {
+  void clusterIdIsLearnedEvenIfADiskCannotJoin(@TempDir Path dir) throws Exception {
     DiskSet.Opener opener =
         (d, _) ->
             with(
@@ -202,7 +202,7 @@ class DiskSetTest {
   }
 
   /** Wraps a store so that closing it opens the latch. */
-  private static BlockStore telling(BlockStore store, CountDownLatch closed) {
+  private static BlockStore signalingClose(BlockStore store, CountDownLatch closed) {
     return (BlockStore)
         Proxy.newProxyInstance(
             DiskSetTest.class.getClassLoader(),

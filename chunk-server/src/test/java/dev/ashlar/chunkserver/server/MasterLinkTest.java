@@ -56,33 +56,33 @@ class MasterLinkTest {
   private static final long GROUP = 4;
 
   @TempDir private Path dir;
-  private ServerFixture f;
+  private ServerFixture fixture;
 
   @BeforeEach
   void start() throws IOException {
-    f = new ServerFixture(dir);
+    fixture = new ServerFixture(dir);
   }
 
   @AfterEach
   void stop() {
-    f.close();
+    fixture.close();
   }
 
   private void put(ChunkServer server, int disk, BlockKey block) throws AshlarException {
-    BlockToken token = f.master.token(block.chunk(), block.version(), 7, GROUP);
-    f.client.put(
-        server, server.disks().get(disk).disk(), block, token, f.bytes(3 * SLICE + 5), SLICE);
+    BlockToken token = fixture.master.token(block.chunk(), block.version(), 7, GROUP);
+    fixture.client.put(
+        server, server.disks().get(disk).disk(), block, token, fixture.bytes(3 * SLICE + 5), SLICE);
   }
 
   @Test
   void heartbeatsReportTheServerAndItsDisks() throws Exception {
-    ChunkServer server = f.start(with(f.config("s1", 2), "domain", "rack-1"));
+    ChunkServer server = fixture.start(with(fixture.config("s1", 2), "domain", "rack-1"));
     put(server, 0, new BlockKey(1, 1, 0));
     long disk = ServerFixture.disk(server);
-    DiskReport report = f.master.disk("s1", disk, d -> d.blocks() == 1);
+    DiskReport report = fixture.master.disk("s1", disk, d -> d.blocks() == 1);
     assertEquals(DiskState.UP, report.state());
     assertTrue(report.freeBytes() > 0);
-    MasterRequest.Heartbeat h = f.master.heartbeat("s1");
+    MasterRequest.Heartbeat h = fixture.master.heartbeat("s1");
     assertEquals("rack-1", h.domain());
     assertEquals(server.advertised(), h.address());
     assertEquals(2, h.disks().size());
@@ -92,8 +92,8 @@ class MasterLinkTest {
   @Test
   void followsTheLeader() throws Exception {
     try (FakeMaster second = new FakeMaster()) {
-      ChunkServer server = f.start("s1");
-      f.master.leader(second.address());
+      ChunkServer server = fixture.start("s1");
+      fixture.master.leader(second.address());
       second.heartbeat("s1");
       put(server, 0, new BlockKey(1, 1, 0));
     }
@@ -101,20 +101,20 @@ class MasterLinkTest {
 
   @Test
   void asksMoreOftenUntilAFirstLeaderAnswers() throws Exception {
-    f.master.leader("127.0.0.1:1");
-    ChunkServerConfig.Timing seldom =
+    fixture.master.leader("127.0.0.1:1");
+    ChunkServerConfig.Timing hourlyTiming =
         with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofHours(1));
-    try (ChunkServer server = ChunkServer.start(with(f.config("s1", 1), "timing", seldom))) {
-      f.master.awaitRefusal();
-      f.master.leader("");
-      assertEquals(server.advertised(), f.master.heartbeat("s1").address());
+    try (ChunkServer server = ChunkServer.start(with(fixture.config("s1", 1), "timing", hourlyTiming))) {
+      fixture.master.awaitRefusal();
+      fixture.master.leader("");
+      assertEquals(server.advertised(), fixture.master.heartbeat("s1").address());
     }
   }
 
   @Test
-  void aServerThatRanOutOfRebuildsAsksAgainBeforeThePeriodEnds() throws Exception {
-    long task = f.master.taskId();
-    f.master.order(
+  void idleServerSendsAnEarlyHeartbeat() throws Exception {
+    long task = fixture.master.taskId();
+    fixture.master.order(
         "s1",
         new Task.Rebuild(
             task,
@@ -125,20 +125,20 @@ class MasterLinkTest {
             1,
             List.of(),
             new int[0],
-            f.master.readAll()));
+            fixture.master.readAll()));
     ChunkServerConfig.Timing hourly =
         with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofHours(1));
-    try (ChunkServer _ = ChunkServer.start(with(f.config("s1", 1), "timing", hourly))) {
-      assertTrue(f.master.result(task).outcome().startsWith("INVALID"));
-      assertEquals(0, f.master.heartbeat("s1", h -> h.beat() >= 6).tasks().length);
+    try (ChunkServer _ = ChunkServer.start(with(fixture.config("s1", 1), "timing", hourly))) {
+      assertTrue(fixture.master.result(task).outcome().startsWith("INVALID"));
+      assertEquals(0, fixture.master.heartbeat("s1", h -> h.beat() >= 6).tasks().length);
     }
   }
 
   @Test
-  void heartbeatsGoOnWhenNoThreadCanBeStarted() throws Exception {
+  void heartbeatsContinueWhenNoThreadCanBeStarted() throws Exception {
     AtomicInteger beats = new AtomicInteger();
-    CountDownLatch obeyed = new CountDownLatch(3);
-    ChunkServerEnvironment outside = new RealChunkServerEnvironment();
+    CountDownLatch ordersReceived = new CountDownLatch(3);
+    ChunkServerEnvironment environment = new RealChunkServerEnvironment();
     Function<HeartbeatOutbox.Batch, MasterRequest.Heartbeat> heartbeat =
         batch -> {
           if (beats.getAndIncrement() == 1) {
@@ -149,33 +149,33 @@ class MasterLinkTest {
         };
     Consumer<MasterReply.Orders> orders =
         _ -> {
-          obeyed.countDown();
+          ordersReceived.countDown();
           throw new OutOfMemoryError("unable to create native thread");
         };
-    try (ChunkServerEnvironment.Sender masters = outside.masters("s1");
+    try (ChunkServerEnvironment.Sender masters = environment.masters("s1");
         MasterLink link =
             new MasterLink(
-                outside.world(),
-                f.config("s1", 1),
+                environment.world(),
+                fixture.config("s1", 1),
                 masters,
                 new HeartbeatOutbox(() -> {}),
                 heartbeat,
                 orders)) {
       link.start();
-      assertTrue(obeyed.await(30, TimeUnit.SECONDS), "The heartbeats have ended");
+      assertTrue(ordersReceived.await(30, TimeUnit.SECONDS), "The heartbeats have ended");
     }
   }
 
   @Test
-  void aFreshDiskThatHangsWhenItJoinsHoldsUpNoOther() throws Exception {
+  void hungNewDiskDoesNotBlockOtherDisks() throws Exception {
     CountDownLatch hung = new CountDownLatch(1);
     AtomicBoolean first = new AtomicBoolean(true);
     try {
       ChunkServer server =
-          f.start(
-              f.config("s1", 2), store -> first.getAndSet(false) ? adopting(store, hung) : store);
-      long beat = f.master.heartbeat("s1").beat();
-      f.master.heartbeat("s1", h -> h.beat() > beat && h.disks().size() == 2);
+          fixture.start(
+              fixture.config("s1", 2), store -> first.getAndSet(false) ? hangingOnJoin(store, hung) : store);
+      long beat = fixture.master.heartbeat("s1").beat();
+      fixture.master.heartbeat("s1", h -> h.beat() > beat && h.disks().size() == 2);
       put(server, 0, new BlockKey(1, 1, 0));
       put(server, 1, new BlockKey(2, 1, 0));
     } finally {
@@ -184,7 +184,7 @@ class MasterLinkTest {
   }
 
   /** A store that blocks until the latch opens, and then fails to join the cluster. */
-  private static BlockStore adopting(BlockStore store, CountDownLatch hung) {
+  private static BlockStore hangingOnJoin(BlockStore store, CountDownLatch hung) {
     return Detour.of(
         store,
         (method, _) -> {
@@ -196,8 +196,8 @@ class MasterLinkTest {
   }
 
   @Test
-  void heartbeatsGoOnWhileAllThreadsOfTheNetworkAreHeldUp() throws Exception {
-    var _ = f.start("s1");
+  void heartbeatsContinueWhileEventLoopsAreBlocked() throws Exception {
+    var _ = fixture.start("s1");
     int threads =
         Integer.getInteger(
             "ashlar.io.threads", Math.min(4, Runtime.getRuntime().availableProcessors()));
@@ -231,8 +231,8 @@ class MasterLinkTest {
           RpcSender.discard(c.send(address, new MasterRequest.StatFs(), null, TestClient.LIMIT));
         }
         assertTrue(held.tryAcquire(threads, 30, TimeUnit.SECONDS));
-        f.master.forget();
-        assertEquals("s1", f.master.heartbeat("s1").server());
+        fixture.master.forget();
+        assertEquals("s1", fixture.master.heartbeat("s1").server());
       } finally {
         free.release(1_000);
         clients.forEach(RpcClient::close);
@@ -241,52 +241,52 @@ class MasterLinkTest {
   }
 
   @Test
-  void goesOnServingWithoutAnyMaster() throws Exception {
-    ChunkServer server = f.start("s1");
+  void keepsServingWithoutAnyMaster() throws Exception {
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
-    f.master.close();
+    fixture.master.close();
     put(server, 0, new BlockKey(1, 1, 0));
-    BlockToken token = f.master.token(1, 1, 7, GROUP);
+    BlockToken token = fixture.master.token(1, 1, 7, GROUP);
     assertEquals(
         3 * SLICE + 5,
-        f.client.read(server, disk, new BlockKey(1, 1, 0), token, 0, 4 * SLICE).length);
+        fixture.client.read(server, disk, new BlockKey(1, 1, 0), token, 0, 4 * SLICE).length);
   }
 
   @Test
   void reportsAMissingDiskAtOnceAndServesTheOthers() throws Exception {
-    ChunkServer server = f.start(f.config("s1", 2));
+    ChunkServer server = fixture.start(fixture.config("s1", 2));
     long lost = server.disks().get(0).disk();
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 1, new BlockKey(2, 1, 0));
-    delete(f.disk("s1", 0));
-    DiskReport report = f.master.disk("s1", lost, d -> d.state() == DiskState.FAILED);
+    delete(fixture.disk("s1", 0));
+    DiskReport report = fixture.master.disk("s1", lost, d -> d.state() == DiskState.FAILED);
     assertFalse(report.error().isEmpty());
     AshlarException e =
         assertThrows(AshlarException.class, () -> put(server, 0, new BlockKey(3, 1, 0)));
     assertEquals(ErrorCode.DISK_FAILED, e.code());
     put(server, 1, new BlockKey(4, 1, 0));
     assertFalse(
-        Files.exists(f.disk("s1", 0)),
+        Files.exists(fixture.disk("s1", 0)),
         "a directory must not come back by itself while the server runs");
-    f.stop(server);
-    ChunkServer again = f.start(f.config("s1", 2));
+    fixture.stop(server);
+    ChunkServer again = fixture.start(fixture.config("s1", 2));
     assertTrue(again.disks().stream().noneMatch(d -> d.disk() == lost));
     put(again, 0, new BlockKey(5, 1, 0));
   }
 
   @Test
   void freshDisksJoinTheClusterAndDisksOfAnotherAreNotServed() throws Exception {
-    ChunkServer server = f.start(f.config("s1", 1));
+    ChunkServer server = fixture.start(fixture.config("s1", 1));
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
-    long behind = f.master.taskId(); // queued behind the disk's join
-    f.master.order("s1", new Task.Verify(behind, disk, List.of()));
-    f.master.result(behind);
-    f.stop(server);
-    f.master.cluster(0x9999);
-    f.master.forget();
-    ChunkServer other = f.start(f.config("s1", 2));
-    f.master.heartbeat("s1", h -> h.disks().stream().noneMatch(d -> d.disk() == disk));
+    long barrier = fixture.master.taskId(); // queued behind the disk's join
+    fixture.master.order("s1", new Task.Verify(barrier, disk, List.of()));
+    fixture.master.result(barrier);
+    fixture.stop(server);
+    fixture.master.cluster(0x9999);
+    fixture.master.forget();
+    ChunkServer other = fixture.start(fixture.config("s1", 2));
+    fixture.master.heartbeat("s1", h -> h.disks().stream().noneMatch(d -> d.disk() == disk));
     assertEquals(DiskState.FAILED, other.disks().getFirst().state());
     assertThrows(AshlarException.class, () -> put(other, 0, new BlockKey(2, 1, 0)));
     put(other, 1, new BlockKey(2, 1, 0));
@@ -294,129 +294,129 @@ class MasterLinkTest {
 
   @Test
   void heartbeatsAreNumberedAndListATaskUntilItsResultIsDelivered() throws Exception {
-    ChunkServer server = f.start("s1");
-    MasterRequest.Heartbeat before = f.master.heartbeat("s1");
+    ChunkServer server = fixture.start("s1");
+    MasterRequest.Heartbeat before = fixture.master.heartbeat("s1");
     assertTrue(before.beat() > 0);
     assertEquals(0, before.tasks().length);
-    long task = f.master.taskId();
-    f.master.order("s1", new Task.Verify(task, ServerFixture.disk(server), List.of()));
-    f.master.result(task);
-    f.master.heartbeat("s1", h -> h.beat() > before.beat() && h.tasks().length == 0);
-    assertEquals(List.of(), f.master.unlisted());
+    long task = fixture.master.taskId();
+    fixture.master.order("s1", new Task.Verify(task, ServerFixture.disk(server), List.of()));
+    fixture.master.result(task);
+    fixture.master.heartbeat("s1", h -> h.beat() > before.beat() && h.tasks().length == 0);
+    assertEquals(List.of(), fixture.master.unlisted());
   }
 
   @Test
   void executesDeleteTasks() throws Exception {
-    ChunkServer server = f.start("s1");
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 0, new BlockKey(2, 1, 0));
-    long task = f.master.taskId();
-    f.master.order(
+    long task = fixture.master.taskId();
+    fixture.master.order(
         "s1", new Task.Delete(task, disk, List.of(new BlockKey(1, 1, 0), new BlockKey(77, 1, 0))));
-    assertEquals("", f.master.result(task).outcome());
-    gone(server, disk, new BlockKey(1, 1, 0));
-    f.client.call(
-        server, new ChunkRequest.StatBlock(new BlockKey(2, 1, 0), disk, f.master.readAll()), null);
+    assertEquals("", fixture.master.result(task).outcome());
+    assertDeleted(server, disk, new BlockKey(1, 1, 0));
+    fixture.client.call(
+        server, new ChunkRequest.StatBlock(new BlockKey(2, 1, 0), disk, fixture.master.readAll()), null);
   }
 
   @Test
   void reportsBlocksAndDeletesThoseInTheVerdict() throws Exception {
-    ChunkServer server = f.start("s1");
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 0, new BlockKey(2, 1, 0));
-    f.master.garbage(b -> b.chunk() == 2);
-    f.master.want(disk);
-    assertEquals(2, f.master.report(disk, GROUP).blocks().size());
-    f.master.disk("s1", disk, d -> d.blocks() == 1);
-    gone(server, disk, new BlockKey(2, 1, 0));
+    fixture.master.garbage(b -> b.chunk() == 2);
+    fixture.master.want(disk);
+    assertEquals(2, fixture.master.report(disk, GROUP).blocks().size());
+    fixture.master.disk("s1", disk, d -> d.blocks() == 1);
+    assertDeleted(server, disk, new BlockKey(2, 1, 0));
   }
 
   @Test
   void verifyReportsBlocksThatAreDamagedOrMissing() throws Exception {
-    ChunkServer server = f.start("s1");
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 0, new BlockKey(2, 1, 0));
-    damage(f.disk("s1", 0), server, disk, new BlockKey(1, 1, 0));
-    long task = f.master.taskId();
-    f.master.order(
+    damage(fixture.disk("s1", 0), server, disk, new BlockKey(1, 1, 0));
+    long task = fixture.master.taskId();
+    fixture.master.order(
         "s1",
         new Task.Verify(
             task,
             disk,
             List.of(new BlockKey(1, 1, 0), new BlockKey(2, 1, 0), new BlockKey(3, 1, 0))));
-    assertTrue(f.master.result(task).outcome().startsWith("CORRUPT: 2 of 3 blocks"));
-    assertEquals(disk, f.master.bad(new BlockKey(1, 1, 0)).disk());
-    f.master.bad(new BlockKey(3, 1, 0));
+    assertTrue(fixture.master.result(task).outcome().startsWith("CORRUPT: 2 of 3 blocks"));
+    assertEquals(disk, fixture.master.bad(new BlockKey(1, 1, 0)).disk());
+    fixture.master.bad(new BlockKey(3, 1, 0));
     assertEquals(
         List.of(1L, 3L),
-        f.master.allBad().stream()
+        fixture.master.allBad().stream()
             .map(BadBlock::block)
             .map(BlockKey::chunk)
             .distinct()
             .sorted()
             .toList());
-    long good = f.master.taskId();
-    f.master.order("s1", new Task.Verify(good, disk, List.of(new BlockKey(2, 1, 0))));
-    assertEquals("", f.master.result(good).outcome());
+    long good = fixture.master.taskId();
+    fixture.master.order("s1", new Task.Verify(good, disk, List.of(new BlockKey(2, 1, 0))));
+    assertEquals("", fixture.master.result(good).outcome());
   }
 
   @Test
   void damageInOneBlockStartsAFullScrub() throws Exception {
-    ChunkServer server = f.start("s1");
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     for (int chunk = 1; chunk <= 6; chunk++) {
       put(server, 0, new BlockKey(chunk, 1, 0));
     }
-    damage(f.disk("s1", 0), server, disk, new BlockKey(3, 1, 0));
-    damage(f.disk("s1", 0), server, disk, new BlockKey(6, 1, 0));
-    f.master.order("s1", new Task.Verify(f.master.taskId(), disk, List.of(new BlockKey(3, 1, 0))));
-    assertEquals(disk, f.master.bad(new BlockKey(6, 1, 0)).disk());
+    damage(fixture.disk("s1", 0), server, disk, new BlockKey(3, 1, 0));
+    damage(fixture.disk("s1", 0), server, disk, new BlockKey(6, 1, 0));
+    fixture.master.order("s1", new Task.Verify(fixture.master.taskId(), disk, List.of(new BlockKey(3, 1, 0))));
+    assertEquals(disk, fixture.master.bad(new BlockKey(6, 1, 0)).disk());
   }
 
   @Test
   void failedReadReportsTheBlock() throws Exception {
-    ChunkServer server = f.start("s1");
+    ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
-    try (Stream<Path> files = Files.list(f.disk("s1", 0).resolve("log"))) {
+    try (Stream<Path> files = Files.list(fixture.disk("s1", 0).resolve("log"))) {
       for (Path file : files.toList()) {
         try (FileChannel c = FileChannel.open(file, StandardOpenOption.WRITE)) {
           c.truncate(Math.min(c.size(), 2_000));
         }
       }
     }
-    BlockToken token = f.master.token(1, 1, 7, GROUP);
+    BlockToken token = fixture.master.token(1, 1, 7, GROUP);
     assertThrows(
         AshlarException.class,
-        () -> f.client.read(server, disk, new BlockKey(1, 1, 0), token, 0, SLICE));
-    assertEquals(disk, f.master.bad(new BlockKey(1, 1, 0)).disk());
+        () -> fixture.client.read(server, disk, new BlockKey(1, 1, 0), token, 0, SLICE));
+    assertEquals(disk, fixture.master.bad(new BlockKey(1, 1, 0)).disk());
   }
 
   @Test
   void scrubFindsDamageByItselfRoundAfterRound() throws Exception {
-    ChunkServerConfig c = f.config("s1", 1);
+    ChunkServerConfig c = fixture.config("s1", 1);
     ChunkServer server =
-        f.start(with(c, "timing", with(c.timing(), "scrubPeriod", Duration.ofMillis(400))));
+        fixture.start(with(c, "timing", with(c.timing(), "scrubPeriod", Duration.ofMillis(400))));
     long disk = ServerFixture.disk(server);
     put(server, 0, new BlockKey(1, 1, 0));
     put(server, 0, new BlockKey(2, 1, 0));
-    damage(f.disk("s1", 0), server, disk, new BlockKey(2, 1, 0));
-    f.master.bad(new BlockKey(2, 1, 0));
-    f.master.forget();
-    f.master.bad(new BlockKey(2, 1, 0));
-    assertTrue(f.master.allBad().stream().noneMatch(b -> b.block().chunk() == 1));
+    damage(fixture.disk("s1", 0), server, disk, new BlockKey(2, 1, 0));
+    fixture.master.bad(new BlockKey(2, 1, 0));
+    fixture.master.forget();
+    fixture.master.bad(new BlockKey(2, 1, 0));
+    assertTrue(fixture.master.allBad().stream().noneMatch(b -> b.block().chunk() == 1));
   }
 
-  private void gone(ChunkServer server, long disk, BlockKey block) {
+  private void assertDeleted(ChunkServer server, long disk, BlockKey block) {
     AshlarException e =
         assertThrows(
             AshlarException.class,
             () ->
-                f.client.call(
-                    server, new ChunkRequest.StatBlock(block, disk, f.master.readAll()), null));
+                fixture.client.call(
+                    server, new ChunkRequest.StatBlock(block, disk, fixture.master.readAll()), null));
     assertEquals(ErrorCode.VERSION_GONE, e.code());
   }
 
@@ -424,7 +424,7 @@ class MasterLinkTest {
   private void damage(Path directory, ChunkServer server, long disk, BlockKey block)
       throws IOException {
     Damage.flipBit(
-        directory, f.client.read(server, disk, block, f.master.readAll(), 0, SLICE), 100);
+        directory, fixture.client.read(server, disk, block, fixture.master.readAll(), 0, SLICE), 100);
   }
 
   private static void delete(Path directory) throws IOException {

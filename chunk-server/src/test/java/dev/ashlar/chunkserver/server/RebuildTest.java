@@ -197,7 +197,7 @@ class RebuildTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"rs-6-3", "rs-4-2-16k", "xor-2-1", "mirror-3"})
-  void makesEveryBlockWithAsManyLossesAsThePolicyBears(String text) throws Exception {
+  void rebuildsEveryBlockAtTheMaximumToleratedLoss(String text) throws Exception {
     Policy policy = Policy.parse(text);
     int stripe = policy.stripeBytes();
     int[] lengths = {
@@ -242,7 +242,7 @@ class RebuildTest {
   }
 
   @Test
-  void makesABlockOfFullSize() throws Exception {
+  void rebuildsABlockOfFullSize() throws Exception {
     Stored stored = new Stored("rs-2-1", 2 * BlockLayout.BLOCK_BYTES);
     assertEquals("", stored.rebuild(1, stored.without(1), stored.chunk.roots).outcome());
     stored.assertRebuilt(1);
@@ -369,7 +369,7 @@ class RebuildTest {
   /** The block is being moved off its disk, and too few other blocks remain to decode it. */
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2", "rs-3-2"})
-  void aBlockWithoutEnoughOthersIsCopied(String text) throws Exception {
+  void blockThatCannotBeDecodedIsCopied(String text) throws Exception {
     Stored stored = new Stored(text, 1_000_000);
     int[] others = IntStream.range(1, stored.chunk.policy.m() + 1).toArray();
     assertEquals("", stored.rebuild(0, stored.without(others), stored.chunk.roots).outcome());
@@ -453,7 +453,7 @@ class RebuildTest {
 
   /** A deletion times out on a hung disk. It must not remove the rebuilt block later. */
   @Test
-  void aDeletionThatOutlivedTheWaitForItTakesNoBlockThatCounts() throws Exception {
+  void timedOutDeletionDoesNotRemoveARebuiltBlock() throws Exception {
     f.stop(target);
     AtomicBoolean hangs = new AtomicBoolean();
     Queue<List<BlockKey>> held = new ConcurrentLinkedQueue<>();
@@ -556,7 +556,7 @@ class RebuildTest {
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
             "silent",
             Role.CHUNK_SERVER,
-            r -> silence(r, slow, stored, held))) {
+            r -> answerOnlyFirstRead(r, slow, stored, held))) {
       List<BlockPlace> places = stored.without(4);
       places.set(slow, new BlockPlace("127.0.0.1:" + silent.address().getPort(), 1, false));
       assertEquals("", stored.rebuild(4, places, stored.chunk.roots).outcome());
@@ -566,7 +566,7 @@ class RebuildTest {
   }
 
   /** Acts as a source that answers a stat and the first read, and never answers later reads. */
-  private static void silence(
+  private static void answerOnlyFirstRead(
       RpcRequest request, int index, Stored stored, Queue<RpcRequest> held) {
     request.payload().release();
     byte[] block = stored.chunk.blocks[index];

@@ -159,7 +159,7 @@ class RequestsTest {
   }
 
   @Test
-  void refusesTokensThatDoNotFitAndStaysUnharmed() throws AshlarException {
+  void refusesMismatchedTokensWithoutChangingData() throws AshlarException {
     BlockKey block = new BlockKey(1, 1, 0);
     BlockToken token = f.master.token(1, 1, 7, GROUP);
     byte[] bytes = f.bytes(SLICE);
@@ -323,7 +323,7 @@ class RequestsTest {
   }
 
   @Test
-  void aDiskThatHangsHoldsUpNoReadsOfOthers() throws Exception {
+  void hungDiskDoesNotBlockReadsOfOtherDisks() throws Exception {
     AtomicLong hung = new AtomicLong();
     CountDownLatch answers = new CountDownLatch(1);
     ChunkServer two =

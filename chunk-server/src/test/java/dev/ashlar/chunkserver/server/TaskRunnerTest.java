@@ -156,7 +156,7 @@ class TaskRunnerTest {
   }
 
   @Test
-  void failuresAndBugsAreOutcomes() throws Exception {
+  void failuresAndBugsAreReportedAsResults() throws Exception {
     gate.release(5);
     tasks.accept(rebuild(1, 1, 13));
     assertEquals("UNAVAILABLE: no luck", results(1).getFirst().outcome());
@@ -169,14 +169,14 @@ class TaskRunnerTest {
   }
 
   @Test
-  void aDiskThatHangsHoldsUpNoTasksOfOthers() throws Exception {
+  void hungDiskDoesNotBlockTasksOfOtherDisks() throws Exception {
     tasks.accept(new Task.Verify(1, HUNG, List.of()));
     tasks.accept(new Task.Verify(2, 1, List.of()));
     assertEquals(List.of(new TaskResult(2, "", 7)), results(1));
   }
 
   @Test
-  void aDiskThatHangsHoldsUpNoRebuildsOfOthers() throws Exception {
+  void hungDiskDoesNotBlockRebuildsOfOtherDisks() throws Exception {
     int free = tasks.freeSlots();
     for (int i = 1; i <= free; i++) {
       tasks.accept(rebuild(i, i, 1, HUNG));
@@ -212,7 +212,7 @@ class TaskRunnerTest {
   }
 
   @Test
-  void anErrorIsAnOutcomeAndFreesItsSlotAndBlock() throws Exception {
+  void errorIsReportedAndFreesItsSlotAndBlock() throws Exception {
     int free = tasks.freeSlots();
     gate.release(2);
     tasks.accept(rebuild(1, 1, 12));

@@ -12,7 +12,7 @@ class TrafficMeterTest {
   private long nowNs;
 
   @Test
-  void aFoldOfAJournalIsNoReadOfAClient() {
+  void journalFoldDoesNotCountAsAClientRead() {
     TrafficMeter meter = new TrafficMeter("server", () -> nowNs);
 
     meter.count(

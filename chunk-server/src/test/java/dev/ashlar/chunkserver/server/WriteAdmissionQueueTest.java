@@ -47,7 +47,7 @@ class WriteAdmissionQueueTest {
   }
 
   @Test
-  void tooMuchIsRefusedAndNothingOfItIsStarted() {
+  void excessWritesAreRefusedWithoutBeingStarted() {
     submit(0, 1);
     for (long bytes = 0; bytes < LIMIT; bytes += WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES) {
       assertFalse(submit(1, WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES).isDone());

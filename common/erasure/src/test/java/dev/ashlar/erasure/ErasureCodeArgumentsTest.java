@@ -66,7 +66,7 @@ class ErasureCodeArgumentsTest {
   }
 
   @Test
-  void lossesAndWishes() {
+  void presentAndWantedShards() {
     boolean[] present = {true, false, true, false};
     refused("both present and wanted", () -> code.reconstruct(heap(4), present, new int[] {0}, 64));
     refused("wanted twice", () -> code.reconstruct(heap(4), present, new int[] {1, 1}, 64));

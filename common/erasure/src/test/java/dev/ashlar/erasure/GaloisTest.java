@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 /** Arithmetic in GF(256), compared with its definition. */
 class GaloisTest {
   /** Multiplication of polynomials, reduced bit by bit. */
-  private static int slow(int a, int b) {
+  private static int naiveMultiply(int a, int b) {
     int product = 0;
     for (int bit = 0; bit < 8; bit++) {
       if ((b >> bit & 1) != 0) {
@@ -27,7 +27,7 @@ class GaloisTest {
   void productsEqualTheDefinition() {
     for (int a = 0; a < 256; a++) {
       for (int b = 0; b < 256; b++) {
-        assertEquals(slow(a, b), Galois.multiply(a, b));
+        assertEquals(naiveMultiply(a, b), Galois.multiply(a, b));
       }
     }
   }

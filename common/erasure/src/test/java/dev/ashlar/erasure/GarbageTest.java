@@ -20,7 +20,7 @@ class GarbageTest {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment[] data = cells(arena, 6);
       MemorySegment[] parity = cells(arena, 3);
-      assertNone(() -> code.encode(data, parity, CELL));
+      assertNoAllocation(() -> code.encode(data, parity, CELL));
     }
   }
 
@@ -31,11 +31,11 @@ class GarbageTest {
       MemorySegment[] shards = cells(arena, 4);
       boolean[] present = {false, true, true, true};
       int[] wanted = {0};
-      assertNone(() -> code.reconstruct(shards, present, wanted, CELL));
+      assertNoAllocation(() -> code.reconstruct(shards, present, wanted, CELL));
     }
   }
 
-  private static void assertNone(Runnable stripe) {
+  private static void assertNoAllocation(Runnable stripe) {
     for (int i = 0; i < STRIPES; i++) {
       stripe.run(); // fills the caches that are kept between calls
     }

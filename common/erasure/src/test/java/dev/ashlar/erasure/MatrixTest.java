@@ -32,7 +32,7 @@ class MatrixTest {
   }
 
   @Test
-  void inverseUndoes() {
+  void inverseUndoesTheMatrix() {
     Random random = new Random(Shards.seed("MatrixTest"));
     for (int n = 1; n < 20; n++) {
       Matrix generator = Matrix.reedSolomon(n, 20);
@@ -44,7 +44,7 @@ class MatrixTest {
   }
 
   @Test
-  void singularAndOblong() {
+  void singularAndNonSquareMatrices() {
     assertThrows(ArithmeticException.class, () -> Matrix.of(2, 2, (r, c) -> 7).inverse());
     assertThrows(ArithmeticException.class, () -> Matrix.reedSolomon(3, 1).inverse());
   }

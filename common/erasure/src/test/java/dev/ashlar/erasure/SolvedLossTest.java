@@ -21,7 +21,7 @@ class SolvedLossTest {
     return MemorySegment.ofArray(new byte[] {(byte) value});
   }
 
-  private int made() {
+  private int rebuiltByte() {
     MemorySegment target = of(99);
     shards[wanted[0]] = target;
     code.reconstruct(shards, present, wanted, 1);
@@ -29,26 +29,26 @@ class SolvedLossTest {
   }
 
   @Test
-  void othersArePresent() {
-    assertEquals(1, made());
+  void planFollowsAChangeOfThePresentShards() {
+    assertEquals(1, rebuiltByte());
     shards[2] = of(99);
     present[2] = false;
     present[3] = true;
-    assertEquals(1, made());
+    assertEquals(1, rebuiltByte());
   }
 
   @Test
-  void anotherIsWanted() {
-    assertEquals(1, made());
+  void planFollowsAChangeOfTheWantedShard() {
+    assertEquals(1, rebuiltByte());
     wanted[0] = 3;
-    assertEquals(7, made());
+    assertEquals(7, rebuiltByte());
   }
 
   @Test
-  void oneIsNoLongerZeros() {
+  void planFollowsAShardThatIsNoLongerNull() {
     shards[1] = null;
-    assertEquals(3, made());
+    assertEquals(3, rebuiltByte());
     shards[1] = of(3);
-    assertEquals(1, made());
+    assertEquals(1, rebuiltByte());
   }
 }

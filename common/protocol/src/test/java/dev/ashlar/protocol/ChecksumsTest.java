@@ -36,7 +36,7 @@ class ChecksumsTest {
   }
 
   @Test
-  void everySliceHasItsOwn() {
+  void everySliceHasItsOwnChecksum() {
     long seed = Seed.next();
     Random random = new Random(seed);
     for (int length : new int[] {0, 1, 16383, 16384, 16385, 50_000, 65536}) {
@@ -82,7 +82,7 @@ class ChecksumsTest {
 
   /** These checksums are stored on disk, so they must never change. */
   @Test
-  void numbersAreTheseForEver() {
+  void checksumValuesNeverChange() {
     assertEquals(0x99C4F211, Checksums.root(new int[] {0x01020304, -1}, 2, 20_000));
     assertEquals(0L, Checksums.digest(new BlockKey(0, 0, 0), 0));
     assertEquals(

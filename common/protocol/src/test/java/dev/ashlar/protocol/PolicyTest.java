@@ -68,7 +68,7 @@ class PolicyTest {
         "rs-6-3-64k-",
         "mirror-3-64k-64"
       })
-  void refusesTheRestWithASentence(String text) {
+  void refusesInvalidTextWithAClearError(String text) {
     IllegalArgumentException e =
         assertThrows(IllegalArgumentException.class, () -> Policy.parse(text));
     assertTrue(String.valueOf(e.getMessage()).contains(" "), e::toString);

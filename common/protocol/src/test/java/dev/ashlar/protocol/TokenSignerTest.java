@@ -55,7 +55,7 @@ class TokenSignerTest {
 
   /** Masters and chunk servers of different versions must agree on it. */
   @Test
-  void macIsThisForEver() {
+  void macFormatNeverChanges() {
     assertEquals(
         "c60e8a2ac6808bebf5729e61c10dd387165696c5eabfa9e9859cd7234a34b05f",
         HexFormat.of().formatHex(token.mac()));

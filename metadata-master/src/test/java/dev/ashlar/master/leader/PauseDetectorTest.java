@@ -11,24 +11,24 @@ final class PauseDetectorTest {
 
   @Test
   void pauseIsReportedOnceInAnyThreadOrder() {
-    PauseDetector pulse = new PauseDetector(() -> now);
+    PauseDetector detector = new PauseDetector(() -> now);
     now += 60 * SECOND;
-    assertEquals(60 * SECOND, pulse.takePausedNs());
-    assertEquals(0, pulse.takePausedNs());
+    assertEquals(60 * SECOND, detector.takePausedNs());
+    assertEquals(0, detector.takePausedNs());
     now += 60 * SECOND;
-    pulse.tick();
+    detector.tick();
     now += SECOND;
-    assertEquals(60 * SECOND, pulse.takePausedNs());
+    assertEquals(60 * SECOND, detector.takePausedNs());
   }
 
   /** Otherwise, dead servers would count as alive for as long as the leader's duties are slow. */
   @Test
   void slowWorkDoesNotCountAsAPause() {
-    PauseDetector pulse = new PauseDetector(() -> now);
+    PauseDetector detector = new PauseDetector(() -> now);
     for (int i = 0; i < 120; i++) {
       now += PauseDetector.TICK_NS;
-      pulse.tick();
+      detector.tick();
     }
-    assertEquals(0, pulse.takePausedNs());
+    assertEquals(0, detector.takePausedNs());
   }
 }

@@ -25,7 +25,7 @@ final class AwaitForSignalTest {
 
   /** Two threads signal each other in turn, to cover many interleavings. */
   @Test
-  void noneOfManyIsLost() throws Exception {
+  void noSignalIsLostInManyExchanges() throws Exception {
     AwaitForSignal back = new AwaitForSignal("back");
     CompletableFuture<Boolean> all = new CompletableFuture<>();
     Thread.ofPlatform()

@@ -55,7 +55,7 @@ final class RaftFuzzTest {
     byte[] entry = new Entry(7, commands).encode();
     byte[] replies = Entry.encodeReplies(commands);
     byte[] vote = "#\n#Sat Nov 21\nterm=5\nvotedFor=n1\n".getBytes(StandardCharsets.UTF_8);
-    byte[] promises = promises(dir.resolve("promised"));
+    byte[] acknowledgements = acknowledgements(dir.resolve("promised"));
     byte[] question = question();
     byte[] greeting = greeting();
     Path live = dir.resolve("live");
@@ -69,8 +69,8 @@ final class RaftFuzzTest {
           fuzz.change(
               replies, b -> Entry.decodeReplies(ByteBuffer.wrap(b)), IllegalStateException.class);
           fuzz.change(vote, Vote::parse);
-          fuzz.change(promises, AcknowledgementFile::decode);
-          fuzz.change(promises, RaftFuzzTest::sealed, AcknowledgementFile::decode);
+          fuzz.change(acknowledgements, AcknowledgementFile::decode);
+          fuzz.change(acknowledgements, RaftFuzzTest::sealed, AcknowledgementFile::decode);
           fuzz.change(
               question, b -> PeerMessage.read(new ByteArrayInputStream(b)), IOException.class);
           fuzz.change(
@@ -99,20 +99,20 @@ final class RaftFuzzTest {
   }
 
   /** Returns the newer of the two slots of a new acknowledgement file. */
-  private static byte[] promises(Path dir) throws IOException {
-    try (AcknowledgementFile promises = AcknowledgementFile.open(dir)) {
-      promises.begin("fuzz", 77, dir, _ -> {});
+  private static byte[] acknowledgements(Path dir) throws IOException {
+    try (AcknowledgementFile acknowledgements = AcknowledgementFile.open(dir)) {
+      acknowledgements.begin("fuzz", 77, dir, _ -> {});
     }
     byte[] file = Files.readAllBytes(dir.resolve(AcknowledgementFile.FILE));
     return Arrays.copyOfRange(file, file.length - 64, file.length);
   }
 
-  private static byte[] sealed(byte[] promises) {
-    if (promises.length >= 4) {
-      int end = promises.length - 4;
-      ByteBuffer.wrap(promises).putInt(end, AcknowledgementFile.crc(promises, end));
+  private static byte[] sealed(byte[] acknowledgements) {
+    if (acknowledgements.length >= 4) {
+      int end = acknowledgements.length - 4;
+      ByteBuffer.wrap(acknowledgements).putInt(end, AcknowledgementFile.crc(acknowledgements, end));
     }
-    return promises;
+    return acknowledgements;
   }
 
   /** Returns a store file with a multi-level tree, overflow pages and free pages. */

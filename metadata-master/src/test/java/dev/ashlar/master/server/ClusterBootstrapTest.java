@@ -131,7 +131,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void oneWipedWhileTheClusterFormsIsRefusedToo() throws Exception {
+  void masterWipedDuringBootstrapIsRefused() throws Exception {
     fresh("m1", 11);
     fresh("m2", 22);
     fresh("m3", 33);

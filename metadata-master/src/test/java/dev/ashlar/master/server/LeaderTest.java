@@ -117,7 +117,7 @@ final class LeaderTest {
 
   /** The file is replaced continually, even between the lookups of a single request. */
   @Test
-  void aNameThatAlwaysHasAFileIsNeverFoundWithoutOne() throws Exception {
+  void openNeverMissesAFileThatIsBeingReplaced() throws Exception {
     TestCluster.Client client = c.new Client(9);
     client.submit(new Command.Mknod(1, "f", 0644, 0, 0, ""));
     CompletableFuture<Void> over = new CompletableFuture<>();
@@ -469,7 +469,7 @@ final class LeaderTest {
   }
 
   @Test
-  void theNextPartOfAReportIsNewsAndNoOther() throws Exception {
+  void onlyTheNextPartOfAReportIsAccepted() throws Exception {
     Differing d = new Differing();
     BlockKey garbage = new BlockKey(d.chunk.chunk(), d.chunk.version(), 99);
     long number = d.digests().number();

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The thread that starts leader terms and runs the leader's duties. */
 final class LeadershipMonitorTest {
   private final MemoryStore store = new MemoryStore();
-  private final AtomicInteger asked = new AtomicInteger();
+  private final AtomicInteger rounds = new AtomicInteger();
   private volatile long term = 1;
 
   /** Only the duties call members(), so its calls count their rounds. */
@@ -26,7 +26,7 @@ final class LeadershipMonitorTest {
 
         @Override
         public List<Member> members() {
-          if (asked.incrementAndGet() == 2) {
+          if (rounds.incrementAndGet() == 2) {
             throw new OutOfMemoryError("a test");
           }
           return super.members();
@@ -35,7 +35,7 @@ final class LeadershipMonitorTest {
 
   /** If the thread died, the leader would serve requests but never heal. */
   @Test
-  void anErrorEndsNoDuties() {
+  void dutiesContinueAfterAnError() {
     Peer me = new Peer("m1", "r:1", "c:1");
     try (LeadershipMonitor leadership =
         new LeadershipMonitor(
@@ -44,7 +44,7 @@ final class LeadershipMonitorTest {
             new Metadata(log, store, RealWorld.INSTANCE),
             new NoChunkServers(),
             new NoChunkServers())) {
-      TestCluster.await("duties after the error", () -> asked.get() > 2);
+      TestCluster.await("duties after the error", () -> rounds.get() > 2);
       term = 2;
       TestCluster.await("the next term", () -> leadership.leader() != null);
     }

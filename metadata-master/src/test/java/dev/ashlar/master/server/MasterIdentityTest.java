@@ -31,7 +31,7 @@ final class MasterIdentityTest {
   }
 
   @Test
-  void anyDamageIsSeenOrHarmless() throws IOException {
+  void anyDamageIsDetectedOrHarmless() throws IOException {
     MasterIdentity identity = saved();
     Path file = dir.resolve(MasterIdentity.FILE);
     byte[] good = Files.readAllBytes(file);

@@ -67,7 +67,7 @@ final class MasterRequestHandlerTest {
 
   /** After an election, all disks are compared at once, and leases expire within seconds. */
   @Test
-  void comparingDisksKeepsNoLeaseWaiting() throws Exception {
+  void diskComparisonsDoNotDelayLeaseRenewals() throws Exception {
     MemoryStore store = new MemoryStore();
     MasterConfig config =
         MasterConfig.of(
@@ -89,16 +89,16 @@ final class MasterRequestHandlerTest {
                 RealWorld.INSTANCE,
                 null)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);
-      MasterRequestHandler front =
+      MasterRequestHandler handler =
           new MasterRequestHandler(config, pools, new IdentityService(identity), () -> node);
       Request digests = new Request(new MasterRequest.BlockDigests("s1", 1, List.of()));
       for (int i = 0; i < MORE_THAN_THREADS; i++) {
         pools.poolFor(digests.message()).execute(() -> await(slow));
       }
-      front.handle(digests);
+      handler.handle(digests);
       Request alive =
           new Request(new MasterRequest.KeepAlive(7, new long[0], new long[0], new long[0]));
-      front.handle(alive);
+      handler.handle(alive);
       assertInstanceOf(MasterReply.Alive.class, alive.answer.get(30, TimeUnit.SECONDS));
       assertFalse(digests.answer.isDone());
       slow.countDown();

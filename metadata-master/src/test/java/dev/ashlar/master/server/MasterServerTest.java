@@ -50,7 +50,7 @@ final class MasterServerTest {
   }
 
   @Test
-  void commandsAreDoneOnceThoughTheLeaderDiesAndTheyAreRepeated() throws Exception {
+  void retriedCommandsAreAppliedOnceAcrossAFailover() throws Exception {
     try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
       TestCluster.Client client = c.new Client(9);
       for (int i = 0; i < 20; i++) {
@@ -128,7 +128,7 @@ final class MasterServerTest {
   }
 
   /** A full master that is elected again waits a minute after its last handover. */
-  private static final Duration HANDED_ROUND = Duration.ofMinutes(3);
+  private static final Duration HANDOVER_TIMEOUT = Duration.ofMinutes(3);
 
   @Test
   void fullLeaderHandsOverToAMasterWithSpace() throws Exception {
@@ -139,7 +139,7 @@ final class MasterServerTest {
       long inode = client.mkdir("a");
       for (int i = 0; i < 650; i++) { // 1 MiB more than m1 and m2 can hold
         Command more = new Command.SetXattr(inode, "user." + i, new byte[8000], false, false);
-        TestCluster.await("room for more", HANDED_ROUND, () -> hadRoom(client, more));
+        TestCluster.await("room for more", HANDOVER_TIMEOUT, () -> hadRoom(client, more));
       }
       assertEquals("m3", c.leader());
       assertEquals(List.of(), c.fatal);
@@ -158,7 +158,7 @@ final class MasterServerTest {
 
   /** A client that waited for it would not find the leader. */
   @Test
-  void oneThatStartsSendsCallersOn() throws Exception {
+  void startingMasterAnswersNotLeader() throws Exception {
     try (TestCluster c = new TestCluster(dir, 0, t -> t)) {
       c.name("m1");
       c.name("m2");

@@ -96,7 +96,7 @@ final class StaleReadTest {
   }
 
   /** Retries the request on all masters except {@code but} until one answers. */
-  private Message decided(MasterRequest request, String but) {
+  private Message askLeader(MasterRequest request, String but) {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     AshlarException last = null;
     while (System.nanoTime() - deadline < 0) {
@@ -115,7 +115,7 @@ final class StaleReadTest {
   }
 
   private Message submit(Command c, String but) {
-    return decided(new MasterRequest.Submit(77, ++seq, seq, c), but);
+    return askLeader(new MasterRequest.Submit(77, ++seq, seq, c), but);
   }
 
   private String leader() {

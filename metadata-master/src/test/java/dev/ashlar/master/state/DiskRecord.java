@@ -34,7 +34,7 @@ final class DiskRecord {
   private final Map<Copy, Set<Copy>> sharing = new HashMap<>();
 
   /** Blocks that share lost or damaged bytes. */
-  private final Set<Copy> spoilt = new HashSet<>();
+  private final Set<Copy> damaged = new HashSet<>();
 
   /** A block on a particular disk. */
   record Copy(BlockKey block, long disk) {}
@@ -61,13 +61,13 @@ final class DiskRecord {
     Copy to = new Copy(new BlockKey(chunk, version, index), disk);
     sharing.computeIfAbsent(from, k -> new HashSet<>()).add(to);
     if (!copies.contains(from)) {
-      spoilt.add(to);
+      damaged.add(to);
     }
   }
 
   /** Records a sealed block. It is intact only if its shared bytes are. */
   void sealed(long chunk, long version, int index, long disk) {
-    if (!spoilt.contains(new Copy(new BlockKey(chunk, version, index), disk))) {
+    if (!damaged.contains(new Copy(new BlockKey(chunk, version, index), disk))) {
       has(chunk, version, index, disk);
     }
   }
@@ -83,7 +83,7 @@ final class DiskRecord {
     }
     Copy one = all.get(random.nextInt(all.size()));
     copies.remove(one);
-    spoilt.addAll(sharing.getOrDefault(one, Set.of()));
+    damaged.addAll(sharing.getOrDefault(one, Set.of()));
     return one;
   }
 

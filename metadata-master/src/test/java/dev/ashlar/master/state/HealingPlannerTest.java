@@ -166,7 +166,7 @@ final class HealingPlannerTest {
 
   /** Right after an election, no server has sent a heartbeat yet. */
   @Test
-  void aNewLeaderTakesNoSilenceForALoss() {
+  void newLeaderDoesNotTreatSilenceAsALoss() {
     StateFixture w = cluster("rs-3-2", 7);
     w.file(ROOT, "f", 5, w.group(w.firstDisks()));
     settled = false;
@@ -199,7 +199,7 @@ final class HealingPlannerTest {
 
   /** The replacements in a group with a lost chunk never finish. */
   @Test
-  void lostChunksKeepNoOthersCrowded() {
+  void lostChunksDoNotBlockSpreadingOtherGroups() {
     StateFixture w = new StateFixture(new MemoryStore(), "mirror-2");
     w.servers(3, 2);
     w.open(StateFixture.CLIENT);
@@ -236,7 +236,7 @@ final class HealingPlannerTest {
 
   /** Looking for a candidate disk must not reserve space on it. */
   @Test
-  void groupsThatCannotBeSpreadKeepNoOtherCrowded() {
+  void unspreadableGroupsDoNotBlockSpreadingOthers() {
     StateFixture w = new StateFixture(new MemoryStore(), "rs-3-2");
     w.servers(4, 4);
     w.open(StateFixture.CLIENT);
@@ -291,7 +291,7 @@ final class HealingPlannerTest {
 
   /** The copy on the replacement disk is damaged too, but still serves as a source. */
   @Test
-  void aDamagedCopyOnAReplacementHelpsToo() {
+  void damagedCopyOnAReplacementServesAsASource() {
     StateFixture w = cluster("mirror-2", 3);
     w.file(ROOT, "f", 2, w.group(100, 101));
     view.set(Health.LOST, 100);
@@ -402,7 +402,7 @@ final class HealingPlannerTest {
    */
   @ParameterizedTest
   @EnumSource(names = {"LOST", "DOWN"})
-  void aLostChunkKeepsNoOtherFromBeingRepaired(Health gone) {
+  void lostChunkDoesNotBlockOtherRepairs(Health gone) {
     StateFixture w = cluster("rs-3-2", 9);
     long large = w.file(ROOT, "large", 1, w.group(w.firstDisks()));
     MasterReply.Opened o = w.create(ROOT, "small");
@@ -620,7 +620,7 @@ final class HealingPlannerTest {
 
   /** Most blocks must be rebuilt anyway, so chunks without spare redundancy do not wait for it. */
   @Test
-  void aSilentReplacementThatHasLittleKeepsNoEndangeredChunkWaiting() {
+  void nearlyEmptySilentReplacementDoesNotDelayEndangeredChunks() {
     StateFixture w = cluster("mirror-2", 4);
     w.file(ROOT, "f", 4, w.group(100, 101));
     view.set(Health.LOST, 101);
@@ -733,7 +733,7 @@ final class HealingPlannerTest {
    * retried at once. They are more urgent than the others, and would fill the backlog.
    */
   @Test
-  void aDiskOnWhichAllRebuildsFailHoldsUpNoOther() {
+  void diskWhoseRebuildsAllFailDoesNotBlockOthers() {
     StateFixture w = cluster("rs-3-2", 13);
     w.group(100, 101, 102, 103, 104);
     w.group(105, 106, 107, 108, 109);

@@ -91,7 +91,7 @@ final class NamespaceTest {
   }
 
   @Test
-  void linksInALoopEnd() {
+  void symlinkLoopsAreDetected() {
     attr(w.ask(new Command.Symlink(ROOT, "x", "y", 1, 2)));
     attr(w.ask(new Command.Symlink(ROOT, "y", "/x", 1, 2)));
     assertEquals(ErrorCode.INVALID, fails(q -> q.resolve("/x", true)).code());
@@ -134,7 +134,7 @@ final class NamespaceTest {
   }
 
   @Test
-  void setGroupIdIsHandedDown() {
+  void setGroupIdIsInherited() {
     long a = w.mkdir(ROOT, "a");
     attr(
         w.ask(
@@ -324,7 +324,7 @@ final class NamespaceTest {
   }
 
   @Test
-  void lookupKnowsDots() {
+  void lookupResolvesDotAndDotDot() {
     long a = w.mkdir(ROOT, "a");
     assertEquals(a, w.query(q -> q.lookup(ROOT, "a")).inode());
     assertEquals(ROOT, w.query(q -> q.lookup(a, "..")).inode());

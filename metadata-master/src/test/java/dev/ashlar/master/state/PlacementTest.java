@@ -114,7 +114,7 @@ final class PlacementTest {
   }
 
   @Test
-  void oneDiskSaysHowManyAreNeeded() {
+  void errorForTooFewDisksNamesTheRequiredNumber() {
     StateFixture w = cluster("rs-6-3", 1, 1);
     assertTrue(placement(w).missingGroups(RS, true).isEmpty());
     AshlarException e =
@@ -182,7 +182,7 @@ final class PlacementTest {
   }
 
   @Test
-  void fullDisksTakeNothing() throws AshlarException {
+  void fullDisksGetNoChunks() throws AshlarException {
     StateFixture w = cluster("rs-6-3", 10, 1);
     makeGroups(w);
     view.free(0, 104);

@@ -41,7 +41,7 @@ class SharedDataGuardTest {
       this.role = role;
     }
 
-    long mayMoveShared() {
+    long expectedMovedBytes() {
       return this == MASTER ? UNIT : 0;
     }
   }
@@ -93,7 +93,7 @@ class SharedDataGuardTest {
   void bytesInASnapshotMoveOnlyForAMaster(Sender sender) {
     start(FeatureLevel.LATEST);
     snapshot(Attr.ROOT);
-    assertEquals(sender.mayMoveShared(), moved(relocation(sender)));
+    assertEquals(sender.expectedMovedBytes(), moved(relocation(sender)));
   }
 
   @ParameterizedTest
@@ -102,7 +102,7 @@ class SharedDataGuardTest {
     start(FeatureLevel.LATEST);
     Relocate relocate = relocation(sender);
     write(file); // a reader may have pinned the old version
-    assertEquals(sender.mayMoveShared(), moved(relocate));
+    assertEquals(sender.expectedMovedBytes(), moved(relocate));
   }
 
   @ParameterizedTest
@@ -112,7 +112,7 @@ class SharedDataGuardTest {
     snapshot(home);
     Relocate relocate = relocation(sender);
     StateFixture.done(fixture.ask(new Command.Unlink(home, "ledger")));
-    assertEquals(sender.mayMoveShared(), moved(relocate));
+    assertEquals(sender.expectedMovedBytes(), moved(relocate));
   }
 
   @ParameterizedTest
@@ -124,7 +124,7 @@ class SharedDataGuardTest {
     snapshot(old);
     StateFixture.done(fixture.ask(new Command.Rename(old, "ledger", home, "ledger", false, false)));
     snapshot(fixture.mkdir(Attr.ROOT, "elsewhere"));
-    assertEquals(sender.mayMoveShared(), moved(relocation(sender)));
+    assertEquals(sender.expectedMovedBytes(), moved(relocation(sender)));
   }
 
   @ParameterizedTest
@@ -143,7 +143,7 @@ class SharedDataGuardTest {
             0,
             UNIT,
             true));
-    assertEquals(2 * sender.mayMoveShared(), moved(relocation(sender)));
+    assertEquals(2 * sender.expectedMovedBytes(), moved(relocation(sender)));
   }
 
   @ParameterizedTest
@@ -167,7 +167,7 @@ class SharedDataGuardTest {
     }
     int entryBudget = 2;
     fixture.state = new MetadataState(entryBudget);
-    assertEquals(8 * sender.mayMoveShared(), moved(relocation(sender)));
+    assertEquals(8 * sender.expectedMovedBytes(), moved(relocation(sender)));
   }
 
   @Test

@@ -155,13 +155,13 @@ final class WriterTest {
   void degradedChunkIsPeriodicallyRewrittenOnAppend() {
     MasterReply.Opened o = w.create(ROOT, "f");
     long length = 2L * w.policy.stripeBytes();
-    int anew = 0;
+    int rewrites = 0;
     for (int i = 0; i < 40; i++) {
       ChunkPlace p = w.allocate(o, 0, 1, false, 1).getFirst();
-      anew += i > 0 && p.base() == 0 ? 1 : 0;
+      rewrites += i > 0 && p.base() == 0 ? 1 : 0;
       attr(w.commit(o, length + i, false, w.sealed(p, length + i, i == 5 ? 2 : 0)));
     }
-    assertEquals(1, anew);
+    assertEquals(1, rewrites);
     assertEquals(0, w.chunk(o.attr().inode(), 0).missing());
   }
 
@@ -246,10 +246,10 @@ final class WriterTest {
     assertEquals(
         "rs-3-2",
         w.query(FixedChunkAllocations::new, q -> String.valueOf(q.placementPolicy(again))));
-    ChunkPlace anew = allocated(w.ask(again)).get(0);
-    assertNotEquals(first.chunk(), anew.chunk());
-    assertEquals(0, anew.base());
-    attr(w.commit(o, chunk, false, w.sealed(anew, chunk, 0)));
+    ChunkPlace rewrites = allocated(w.ask(again)).get(0);
+    assertNotEquals(first.chunk(), rewrites.chunk());
+    assertEquals(0, rewrites.base());
+    attr(w.commit(o, chunk, false, w.sealed(rewrites, chunk, 0)));
     assertEquals(0, w.chunk(o.attr().inode(), 0).missing());
   }
 
@@ -280,7 +280,7 @@ final class WriterTest {
   }
 
   @Test
-  void commitsAreCheckedWhole() {
+  void commitsAreValidatedAtomically() {
     MasterReply.Opened o = w.create(ROOT, "f");
     List<ChunkPlace> places = w.allocate(o, 0, 2, false, 1);
     CommittedChunk good = w.sealed(places.get(0), chunk, 0);
@@ -357,7 +357,7 @@ final class WriterTest {
   }
 
   @Test
-  void truncationCutsAndDrops() {
+  void truncationShortensAndDropsChunks() {
     useFixedChunks();
     long f = w.file(ROOT, "f", 3, 1);
     Attr a = attr(w.ask(new Command.Truncate(f, 0, chunk + 7, 4)));
@@ -487,7 +487,7 @@ final class WriterTest {
 
   /** Dropping it in one command would block all masters for seconds. */
   @Test
-  void aLargeFileIsDroppedLittleByLittle() {
+  void largeFileIsDroppedInSteps() {
     useFixedChunks();
     int chunks = 2_500;
     MasterReply.Opened o = w.create(ROOT, "f");

@@ -80,7 +80,7 @@ final class StoreVerifierTest {
   }
 
   @Test
-  void damageIsNeverTakenForAnAnswer() throws IOException {
+  void damageNeverCausesAWrongAnswer() throws IOException {
     byte[] good = fill();
     int found = 0;
     for (int round = 0; round < Integer.getInteger("ashlar.rounds", 300); round++) {

@@ -112,18 +112,18 @@ class CheckpointTest {
     SimDisk disk = new SimDisk(new Random(1));
     MemoryStore durable = new MemoryStore();
     StoreState state = new StoreState(new BlockLog(disk, 99, SEGMENT), new BlockIndex(durable));
-    StoreWriter core = StoreWriter.recover(state, disk, OPTIONS);
+    StoreWriter writer = StoreWriter.recover(state, disk, OPTIONS);
     byte[] bytes = new byte[100];
-    core.write(Bytes.write(key(1, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes));
-    core.seal(key(1, 1), Bytes.GROUP, 1, 0, 0, bytes.length);
-    core.sync();
+    writer.write(Bytes.write(key(1, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes));
+    writer.seal(key(1, 1), Bytes.GROUP, 1, 0, 0, bytes.length);
+    writer.sync();
     state.checkpointer.checkpoint();
 
     durable.afterCommit(_ -> {
       throw new NoSpaceException("full");
     });
-    core.delete(List.of(key(1, 1)));
-    core.sync();
+    writer.delete(List.of(key(1, 1)));
+    writer.sync();
     state.checkpointer.checkpoint();
     assertNull(state.index.row(state.index.committed(), key(1, 1)));
     assertNotNull(durable.committed().get(IndexKeys.block(key(1, 1))));
@@ -141,7 +141,7 @@ class CheckpointTest {
     SimDisk disk = new SimDisk(new Random(1));
     MemoryStore durable = new MemoryStore();
     StoreState state = new StoreState(new BlockLog(disk, 99, SEGMENT), new BlockIndex(durable));
-    StoreWriter core = StoreWriter.recover(state, disk, OPTIONS);
+    StoreWriter writer = StoreWriter.recover(state, disk, OPTIONS);
     for (int chunk = 1; chunk <= 170_000; chunk++) {
       state.index.fence(chunk, 1);
     }
@@ -153,26 +153,26 @@ class CheckpointTest {
 
     assertEquals(
         ErrorCode.NO_SPACE,
-        assertThrows(AshlarException.class, () -> core.delete(List.of(key(1, 1)))).code());
+        assertThrows(AshlarException.class, () -> writer.delete(List.of(key(1, 1)))).code());
 
     durable.afterCommit(_ -> {});
     state.checkpointer.checkpoint();
-    core.delete(List.of(key(1, 1)));
+    writer.delete(List.of(key(1, 1)));
   }
 
   @Test
   void aFenceFromARepeatedSealIsReplayed() throws IOException {
     SimDisk disk = new SimDisk(new Random(1));
-    StoreWriter core =
+    StoreWriter writer =
         StoreWriter.recover(
             new StoreState(new BlockLog(disk, 99, SEGMENT), new BlockIndex(new MemoryStore())),
             disk,
             OPTIONS);
     byte[] bytes = new byte[100];
-    core.write(Bytes.write(key(1, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes));
-    core.seal(key(1, 1), Bytes.GROUP, 1, 0, 0, bytes.length);
-    core.seal(key(1, 1), Bytes.GROUP, 5, 0, 0, bytes.length);
-    core.sync();
+    writer.write(Bytes.write(key(1, 1), 1, 0, 0, 0, bytes), Bytes.direct(bytes));
+    writer.seal(key(1, 1), Bytes.GROUP, 1, 0, 0, bytes.length);
+    writer.seal(key(1, 1), Bytes.GROUP, 5, 0, 0, bytes.length);
+    writer.sync();
 
     StoreState restarted =
         new StoreState(new BlockLog(disk, 99, SEGMENT), new BlockIndex(new MemoryStore()));

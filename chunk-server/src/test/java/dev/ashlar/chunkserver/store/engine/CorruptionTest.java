@@ -58,20 +58,20 @@ class CorruptionTest {
     index = new MemoryStore();
     StoreState state =
         new StoreState(new BlockLog(clean, DISK, OPTIONS.segmentBytes()), new BlockIndex(index));
-    StoreWriter core = StoreWriter.recover(state, clean, OPTIONS);
+    StoreWriter writer = StoreWriter.recover(state, clean, OPTIONS);
     for (int i = 0; i < 14; i++) {
       BlockKey key = new BlockKey(i, 1, 0);
       byte[] whole = Bytes.random(i, i % 3 == 0 ? 40_000 : 3_000);
       blocks.put(key, whole);
       for (int at = 0; at < whole.length; at += 16 << 10) {
         byte[] part = Arrays.copyOfRange(whole, at, Math.min(whole.length, at + (16 << 10)));
-        core.write(Bytes.write(key, 1, 0, 0, at, part), Bytes.direct(part));
+        writer.write(Bytes.write(key, 1, 0, 0, at, part), Bytes.direct(part));
       }
-      core.seal(key, Bytes.GROUP, 1, 0, 0, whole.length);
-      core.sync();
+      writer.seal(key, Bytes.GROUP, 1, 0, 0, whole.length);
+      writer.sync();
     }
-    core.mark();
-    core.sync();
+    writer.mark();
+    writer.sync();
     assertTrue(clean.list().size() >= 2);
   }
 
@@ -124,7 +124,7 @@ class CorruptionTest {
       for (int at = random.nextInt(97); at < content.length; at += 1 + random.nextInt(997)) {
         byte[] bad = content.clone();
         bad[at] ^= (byte) (1 << random.nextInt(8));
-        fresh();
+        resetIndex();
         damaged(clean, name, bad, "seed " + seed + ", flip in " + name + " at " + at);
       }
     }
@@ -138,7 +138,7 @@ class CorruptionTest {
       byte[] content = clean.content(name);
       for (int page = 0; page < content.length; page += 4096) {
         for (boolean keepIndex : new boolean[] {true, false}) {
-          fresh();
+          resetIndex();
           SimDisk disk = clean.afterKill();
           disk.badFile = name;
           disk.badPage = page;
@@ -146,14 +146,14 @@ class CorruptionTest {
               new StoreState(
                   new BlockLog(disk, DISK, OPTIONS.segmentBytes()),
                   new BlockIndex(keepIndex ? index : new MemoryStore()));
-          StoreWriter core = StoreWriter.recover(state, disk, OPTIONS);
+          StoreWriter writer = StoreWriter.recover(state, disk, OPTIONS);
           String what = name + " unreadable at " + page + (keepIndex ? " with" : " without");
           Set<BlockKey> harmed = new HashSet<>(blocks.keySet());
           harmed.removeAll(intact(state, what));
           assertTrue(harmed.size() <= 3, () -> what + " index: lost " + harmed);
           assertTrue(disk.content(name).length >= content.length, () -> what + " was cut");
-          core.write(Bytes.write(new BlockKey(100, 1, 0), 1, 0, 0, 0, new byte[9]), more.rewind());
-          core.sync(); // the store still accepts writes
+          writer.write(Bytes.write(new BlockKey(100, 1, 0), 1, 0, 0, 0, new byte[9]), more.rewind());
+          writer.sync(); // the store still accepts writes
           index.rollback();
         }
       }
@@ -162,36 +162,36 @@ class CorruptionTest {
 
   /** Each failed page read takes seconds, and a disk has millions of pages. */
   @Test
-  void aDiskThatReadsNothingIsNotOpened() {
+  void unreadableDiskIsNotOpened() {
     SimDisk disk = clean.afterKill();
     disk.unreadable = true;
     assertThrows(IOException.class, () -> open(disk, new MemoryStore()));
   }
 
   /** Resets the index, because the previous recovery may have changed it. */
-  private void fresh() throws IOException {
+  private void resetIndex() throws IOException {
     index = new MemoryStore();
     open(clean.afterKill(), index);
   }
 
   @Test
-  void headersFlippedByteByByteAreSeen() throws IOException {
+  void damageToAnyHeaderByteIsDetected() throws IOException {
     String name = clean.list().getFirst();
     byte[] content = clean.content(name);
     for (int at = 0; at < BlockLog.FILE_HEADER + 120; at++) {
       byte[] bad = content.clone();
       bad[at] ^= 0x40;
-      fresh();
+      resetIndex();
       damaged(clean, name, bad, "flip in " + name + " at " + at);
     }
   }
 
   @Test
-  void aSegmentCutShortIsNotTakenForATornTail() throws IOException {
+  void truncatedSegmentIsNotMistakenForATornTail() throws IOException {
     for (String name : clean.list()) {
       byte[] content = clean.content(name);
       for (int size = 0; size < content.length; size += 1 + content.length / 60) {
-        fresh();
+        resetIndex();
         SimDisk disk = clean.afterKill();
         disk.set(name, Arrays.copyOf(content, size));
         StoreState state = open(disk, index);
@@ -238,7 +238,7 @@ class CorruptionTest {
   void aMissingSegmentIsReported() throws IOException {
     for (String name : clean.list()) {
       for (boolean keepIndex : new boolean[] {true, false}) {
-        fresh();
+        resetIndex();
         SimDisk disk = clean.afterKill();
         disk.remove(name);
         StoreState state = open(disk, keepIndex ? index : new MemoryStore());
@@ -262,12 +262,12 @@ class CorruptionTest {
     disk.set(name, Arrays.copyOf(content, content.length - 200));
     StoreState state =
         new StoreState(new BlockLog(disk, DISK, OPTIONS.segmentBytes()), new BlockIndex(index));
-    StoreWriter core = StoreWriter.recover(state, disk, OPTIONS);
+    StoreWriter writer = StoreWriter.recover(state, disk, OPTIONS);
     byte[] more = Bytes.random(77, 5000);
     BlockKey key = new BlockKey(77, 1, 0);
-    core.write(Bytes.write(key, 1, 0, 0, 0, more), Bytes.direct(more));
-    core.seal(key, Bytes.GROUP, 1, 0, 0, more.length);
-    core.sync();
+    writer.write(Bytes.write(key, 1, 0, 0, 0, more), Bytes.direct(more));
+    writer.seal(key, Bytes.GROUP, 1, 0, 0, more.length);
+    writer.sync();
     blocks.put(key, more);
     for (OrderedStore some : List.of(index, new MemoryStore())) {
       assertTrue(intact(open(disk.afterKill(), some), "reopened").contains(key));
@@ -278,13 +278,13 @@ class CorruptionTest {
   void bytesThatLookLikeRecordsAreData() throws IOException {
     StoreState state =
         new StoreState(new BlockLog(clean, DISK, OPTIONS.segmentBytes()), new BlockIndex(index));
-    StoreWriter core = StoreWriter.recover(state, clean, OPTIONS);
+    StoreWriter writer = StoreWriter.recover(state, clean, OPTIONS);
     byte[] copy = Arrays.copyOf(clean.content(clean.list().getFirst()), 100_000);
     BlockKey key = new BlockKey(78, 1, 0);
-    core.write(Bytes.write(key, 1, 0, 0, 0, copy), Bytes.direct(copy));
-    core.seal(key, Bytes.GROUP, 1, 0, 0, copy.length);
-    core.delete(List.copyOf(blocks.keySet()));
-    core.sync();
+    writer.write(Bytes.write(key, 1, 0, 0, 0, copy), Bytes.direct(copy));
+    writer.seal(key, Bytes.GROUP, 1, 0, 0, copy.length);
+    writer.delete(List.copyOf(blocks.keySet()));
+    writer.sync();
     blocks.clear();
     blocks.put(key, copy);
     SimDisk disk = clean.afterKill();

@@ -113,7 +113,7 @@ final class CrashCheck {
     BlockKey fresh = CrashScript.key(NEW_CHUNK, 1);
     BlockKey victim = found.keySet().stream().min(BlockKey::compareTo).orElse(fresh);
     CompletableFuture<?> put = life.put(fresh, 99, 0, 0, whole, CrashScript.SLICE);
-    CompletableFuture<?> late = late(life, found);
+    CompletableFuture<?> late = staleEpochWrite(life, found);
     CompletableFuture<?> deletion = life.store.delete(List.of(victim));
     life.world.turn();
     for (int i = 0; i < 3; i++) {
@@ -141,7 +141,7 @@ final class CrashCheck {
   }
 
   /** Starts a write with an epoch older than a stored block's. Null if no block qualifies. */
-  private @Nullable CompletableFuture<?> late(CrashLife life, Map<BlockKey, Integer> found) {
+  private @Nullable CompletableFuture<?> staleEpochWrite(CrashLife life, Map<BlockKey, Integer> found) {
     for (Map.Entry<BlockKey, Allowed> e : allowed.entrySet()) {
       CrashModel.Content c = e.getValue().required();
       if (c != null && c.epoch() > 1 && found.containsKey(e.getKey())) {

@@ -22,7 +22,7 @@ class CrashPointTest {
 
   @ParameterizedTest
   @EnumSource
-  void everyPointOfTheHistory(CrashScenario scenario) {
+  void recoversFromACrashAtEveryPoint(CrashScenario scenario) {
     boolean direct = scenario == CrashScenario.LARGE || (scenario.name().length() + SEED) % 2 == 0;
     run(scenario, direct, SEED % 3 > 0, SEED, new CrashPoints.Effort(1, 1, 1, 20));
   }
@@ -30,7 +30,7 @@ class CrashPointTest {
   @Tag("slow")
   @ParameterizedTest
   @EnumSource
-  void everyPointOfTheHistoryAtLength(CrashScenario scenario) {
+  void recoversFromACrashAtEveryPointWithManySeeds(CrashScenario scenario) {
     for (long seed = SEED; seed < SEED + ROUNDS; seed++) {
       for (boolean direct : new boolean[] {true, false}) {
         for (boolean punching : new boolean[] {true, false}) {

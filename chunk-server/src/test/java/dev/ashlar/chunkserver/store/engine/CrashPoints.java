@@ -74,7 +74,7 @@ final class CrashPoints {
       List<CrashOp> recovery = new CrashCheck(kind, model.at(point)).run(s.image(), then);
       CrashJournalCheck.run(s.image(), kind, model.at(point));
       if (effort.nested > 0 && distinct % effort.nested == 0) {
-        again(s.image(), recovery, model, point);
+        crashDuringRecovery(s.image(), recovery, model, point);
       }
     } catch (AssertionError | RuntimeException | IOException e) {
       throw new AssertionError(
@@ -99,7 +99,7 @@ final class CrashPoints {
   }
 
   /** Simulates a second crash at each point of the recovery. */
-  private void again(Image start, List<CrashOp> recovery, CrashModel model, int point)
+  private void crashDuringRecovery(Image start, List<CrashOp> recovery, CrashModel model, int point)
       throws IOException {
     CrashDisk disk = new CrashDisk(start);
     for (int i = 0; i <= recovery.size(); i++) {
@@ -131,12 +131,12 @@ final class CrashPoints {
     all.add(new Named("power cut, unsynced lost", disk.cut((_, _) -> false)));
     all.add(new Named("power cut, all kept", disk.cut((_, _) -> true)));
     all.add(new Named("no index", disk.image((_, _) -> false, null)));
-    for (int i : some(n, effort.singles)) {
+    for (int i : sample(n, effort.singles)) {
       all.add(new Named("only change " + i, disk.cut((c, _) -> c == i)));
       all.add(new Named("all but change " + i, disk.cut((c, _) -> c != i)));
     }
     if (n > 0 && open.getLast() instanceof CrashOp.Write w) {
-      for (int at : some(w.sectors() - 1, effort.tears)) {
+      for (int at : sample(w.sectors() - 1, effort.tears)) {
         Choice front = (c, s) -> c < n - 1 || s <= at;
         all.add(new Named("torn behind sector " + at, disk.cut(front)));
         all.add(new Named("torn behind sector " + at + ", no index", disk.image(front, null)));
@@ -194,7 +194,7 @@ final class CrashPoints {
   }
 
   /** Returns up to {@code most} distinct numbers below {@code n}. */
-  private int[] some(int n, int most) {
+  private int[] sample(int n, int most) {
     if (n <= most) {
       return java.util.stream.IntStream.range(0, Math.max(0, n)).toArray();
     }

@@ -16,7 +16,7 @@ class DiskIdentityTest {
   private static final long CLUSTER = 5;
 
   @Test
-  void anyDamageIsSeenOrHarmless(@TempDir Path dir) throws IOException {
+  void anyDamageIsDetectedOrHarmless(@TempDir Path dir) throws IOException {
     long disk;
     try (DiskHome home = DiskHome.of(dir)) {
       home.adopt(CLUSTER);

@@ -72,7 +72,7 @@ class DiskStoreTest {
 
   /** A new file system has a lost+found directory, which must not count as foreign content. */
   @Test
-  void aFreshFileSystemIsEmpty(@TempDir Path fresh) throws IOException {
+  void directoryWithOnlyLostAndFoundCountsAsEmpty(@TempDir Path fresh) throws IOException {
     Files.createDirectory(fresh.resolve("lost+found"));
     DiskStore.open(fresh, DiskOptions.DEFAULTS).close();
     DiskStore.open(fresh, DiskOptions.DEFAULTS).close();
@@ -127,7 +127,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void aVersionMayOnlyShare() throws IOException {
+  void versionMayConsistOnlyOfSharedBytes() throws IOException {
     byte[] one = random(1, 3 * SLICE);
     put(store, A1, one);
     Sealed sealed = get(store.seal(A2, GROUP, 2, 1, 2 * SLICE, 2 * SLICE));
@@ -139,7 +139,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void repeatsAreAnsweredAsDoneAndChangesRefused() throws IOException {
+  void identicalRetriesSucceedAndDifferingOnesAreRefused() throws IOException {
     byte[] a = random(1, 2 * SLICE + 5);
     byte[] other = random(2, SLICE);
     byte[] first = Arrays.copyOf(a, SLICE);
@@ -164,7 +164,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void damagedPayloadsAndSenselessSizesAreRefused() throws IOException {
+  void damagedPayloadsAndInvalidSizesAreRefused() throws IOException {
     byte[] a = random(1, 2 * SLICE);
     BlockWrite w = write(A1, 1, 0, 0, 0, a);
     a[SLICE + 3] ^= 1;
@@ -181,7 +181,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void payloadInSeveralBuffersIsOne() throws IOException {
+  void payloadMaySpanSeveralBuffers() throws IOException {
     byte[] a = random(1, 2 * SLICE + 100);
     ByteBuffer whole = direct(a);
     get(
@@ -266,7 +266,7 @@ class DiskStoreTest {
   }
 
   @Test
-  void identityStaysAndAdoptionIsOnce() throws IOException {
+  void identityPersistsAndADiskJoinsOnlyOneCluster() throws IOException {
     long id = store.diskId();
     assertTrue(id > 0);
     assertEquals(0, store.clusterId());

@@ -98,13 +98,13 @@ class DiskSweepTest {
   }
 
   @Test
-  void closedDisks() throws IOException {
+  void damageToAClosedDiskIsContained() throws IOException {
     sweep(PLACES);
   }
 
   @Test
   @Tag("slow")
-  void closedDisksAnywhere() throws IOException {
+  void damageAnywhereInAClosedDiskIsContained() throws IOException {
     for (int i = 0; i < Integer.getInteger("ashlar.rounds", 20); i++) {
       sweep(60);
     }
@@ -162,7 +162,7 @@ class DiskSweepTest {
     Set<BlockKey> bad;
     try (DiskStore store = DiskStore.open(disk, OPTIONS)) {
       assertTrue(index || !file.startsWith("disk.identity") || same(disk, file), what);
-      bad = judged(store, what);
+      bad = unreadableBlocks(store, what);
       if (bad.isEmpty()) {
         assertEquals(digests, store.digests(), what);
       }
@@ -185,13 +185,13 @@ class DiskSweepTest {
     harmless += bad.isEmpty() ? 1 : 0;
     try (DiskStore again = DiskStore.open(disk, OPTIONS)) {
       assertArrayEquals(Bytes.random(77, 20_000), Bytes.read(again, new BlockKey(77, 1, 0)), what);
-      Set<BlockKey> later = judged(again, what + ", opened again");
+      Set<BlockKey> later = unreadableBlocks(again, what + ", opened again");
       assertTrue(bad.containsAll(later), () -> what + ": more is gone: " + later + " after " + bad);
     }
   }
 
   /** Returns the unreadable blocks. Asserts that they are reported, and the others intact. */
-  private Set<BlockKey> judged(DiskStore store, String what) throws IOException {
+  private Set<BlockKey> unreadableBlocks(DiskStore store, String what) throws IOException {
     Set<BlockKey> listed =
         store.list(null, 1000).blocks().stream()
             .map(BlockEntry::block)
@@ -233,7 +233,7 @@ class DiskSweepTest {
 
   /** An open store detects damage when it reads it, and loses no other block. */
   @Test
-  void openDisks() throws IOException {
+  void damageToAnOpenDiskIsContained() throws IOException {
     for (Path file : files(good.resolve("log"))) {
       for (int i = 0; i < PLACES; i++) {
         Path copy = root.resolve("open");
@@ -243,11 +243,11 @@ class DiskSweepTest {
         String what = file + " flipped at " + at + " while open, seed " + seed;
         try (DiskStore store = DiskStore.open(copy, OPTIONS)) {
           flip(copy.resolve("log").resolve(file.getFileName().toString()), at, random.nextInt(8));
-          Set<BlockKey> bad = judged(store, what);
+          Set<BlockKey> bad = unreadableBlocks(store, what);
           assertTrue(bad.size() <= 1, () -> what + ": " + bad);
         }
         try (DiskStore store = DiskStore.open(copy, OPTIONS)) {
-          assertTrue(judged(store, what).size() <= 1, what);
+          assertTrue(unreadableBlocks(store, what).size() <= 1, what);
         }
       }
     }

@@ -52,7 +52,7 @@ class FaultTest {
   }
 
   @Test
-  void aFailedSyncEndsTheDiskUntilItIsOpenedAgain() throws IOException {
+  void failedSyncFailsTheDiskUntilItIsReopened() throws IOException {
     byte[] a = random(1, 50_000);
     byte[] b = random(2, 50_000);
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
@@ -76,7 +76,7 @@ class FaultTest {
   }
 
   @Test
-  void aFailedWriteEndsTheDisk() throws IOException {
+  void failedWriteFailsTheDisk() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
       put(store, A, random(1, 50_000));
       faults.failWrite = true;
@@ -87,7 +87,7 @@ class FaultTest {
   }
 
   @Test
-  void allThatWaitsForAFailingSyncFails() throws IOException {
+  void failedSyncFailsAllWaitingRequests() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
       faults.holdSync();
       List<CompletableFuture<?>> answers = new ArrayList<>();
@@ -128,7 +128,7 @@ class FaultTest {
   }
 
   @Test
-  void aSyncThatDoesNotComeBackShowsAsBusy() throws IOException {
+  void hungSyncShowsAsBusy() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
       faults.holdSync();
       byte[] a = random(1, 100);
@@ -143,7 +143,7 @@ class FaultTest {
   }
 
   @Test
-  void tooMuchWaitingIsAnsweredWithRetry() throws IOException {
+  void fullQueueAnswersWithRetry() throws IOException {
     DiskOptions options = new DiskOptions(0, 0, 4 << 20, 64 << 10, 1 << 20, 16);
     try (DiskStore store = open(options)) {
       faults.holdSync();
@@ -250,7 +250,7 @@ class FaultTest {
   }
 
   @Test
-  void aProcessWithoutDescriptorsHasNoBadBlocks() throws IOException {
+  void lackOfDescriptorsDoesNotMarkBlocksBad() throws IOException {
     byte[] a = random(1, 200_000);
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
       put(store, A, a);
@@ -281,7 +281,7 @@ class FaultTest {
 
   /** Punching a hole splits an extent, for which the file system may need a free block. */
   @Test
-  void aFileSystemTooFullToPunchIsNoBrokenDisk() throws IOException {
+  void lackOfSpaceToPunchDoesNotFailTheDisk() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
       put(store, A, random(1, 2 << 20));
       put(store, C, random(3, 100));
@@ -298,7 +298,7 @@ class FaultTest {
   }
 
   @Test
-  void aSegmentIsBegunOnceThereAreDescriptors() throws IOException {
+  void segmentIsCreatedOnceThereAreDescriptors() throws IOException {
     byte[] a = random(1, 300_000);
     try (DiskStore store = open(DiskOptions.DEFAULTS.withSegment(512 << 10))) {
       put(store, A, a);
@@ -313,7 +313,7 @@ class FaultTest {
   }
 
   @Test
-  void aSegmentIsBegunOnceThereIsRoom() throws IOException {
+  void segmentIsCreatedOnceThereIsSpace() throws IOException {
     byte[] a = random(1, 300_000);
     try (DiskStore store = open(DiskOptions.DEFAULTS.withReserve(0).withSegment(512 << 10))) {
       put(store, A, a);

@@ -136,7 +136,7 @@ class SpaceTest {
   }
 
   @Test
-  void wherePunchingIsImpossibleCompactionDoesIt() throws IOException {
+  void compactionFreesSpaceWherePunchingIsUnsupported() throws IOException {
     faults.punching = false;
     List<BlockKey> gone = new ArrayList<>();
     try (DiskStore store = open()) {
@@ -215,7 +215,7 @@ class SpaceTest {
 
   /** The active segment's file has padding after its tail, which may be cut off during a sweep. */
   @Test
-  void theSegmentThatIsWrittenIsSweptUpToItsTail() throws IOException {
+  void activeSegmentIsSweptUpToItsTail() throws IOException {
     byte[] part = random(5, 1 << 20);
     try (DiskStore store = open()) {
       put(store, key(1), random(1, 1000));
@@ -281,7 +281,7 @@ class SpaceTest {
 
   /** Bytes appended since the last sync may not be in the file yet. */
   @Test
-  void aSweepWhileSomethingIsWrittenDoesNotKeepTheSegmentForEver() throws IOException {
+  void segmentSweptDuringAWriteIsStillFreed() throws IOException {
     faults.punching = false;
     byte[] part = random(5, 1 << 20);
     try (DiskStore store = open()) {
@@ -356,7 +356,7 @@ class SpaceTest {
   }
 
   @Test
-  void holesThatWereStillToBePunchedArePunchedAfterARestart() throws IOException {
+  void pendingHolesArePunchedAfterARestart() throws IOException {
     TurnWorld world = new TurnWorld();
     try (DiskStore store = open(world, 64 << 20)) {
       List<CompletableFuture<?>> answers = new ArrayList<>();

@@ -43,16 +43,16 @@ class StoreModelTest {
     OrderedStore index = new MemoryStore();
     Workload load = new Workload(seed);
     boolean punching = seed % 2 == 0;
-    boolean tight = seed % 3 == 0;
+    boolean smallDisk = seed % 3 == 0;
     int files = 0;
     int refused = 0;
     for (int done = 0; done < STEPS; ) {
       disk.punching = punching;
-      disk.capacity = tight ? 700 << 10 : Long.MAX_VALUE;
+      disk.capacity = smallDisk ? 700 << 10 : Long.MAX_VALUE;
       StoreState state = state(disk, index);
-      StoreWriter core;
+      StoreWriter writer;
       try {
-        core = StoreWriter.recover(state, disk, OPTIONS);
+        writer = StoreWriter.recover(state, disk, OPTIONS);
       } catch (AshlarException e) {
         // Without a reserve, recovery may lack the space to void a seal whose bytes were lost.
         // The disk then stays closed until space is freed.
@@ -60,31 +60,31 @@ class StoreModelTest {
         disk = disk.afterKill();
         index.rollback();
         state = state(disk, index);
-        core = StoreWriter.recover(state, disk, OPTIONS);
+        writer = StoreWriter.recover(state, disk, OPTIONS);
         refused++;
       }
       StoreChecks.blocks(state, load);
       StoreChecks.counters(state);
       load.restarted(state);
-      Compactor compactor = new Compactor(state, core, new TurnWorld());
+      Compactor compactor = new Compactor(state, writer, new TurnWorld());
       for (int steps = random.nextInt(400); steps >= 0; steps--, done++) {
-        load.step(core, compactor);
+        load.step(writer, compactor);
         if (random.nextInt(100) == 0) {
-          load.sync(core);
+          load.sync(writer);
           StoreChecks.blocks(state, load);
           StoreChecks.counters(state);
         }
       }
       files = Math.max(files, disk.list().size());
-      boolean power = random.nextBoolean();
-      disk = power ? disk.afterPowerCut() : disk.afterKill();
+      boolean powerCut = random.nextBoolean();
+      disk = powerCut ? disk.afterPowerCut() : disk.afterKill();
       index.rollback();
-      if (power || random.nextInt(3) == 0) {
+      if (powerCut || random.nextInt(3) == 0) {
         index = new MemoryStore();
       }
     }
     assertTrue(files > 2, "too little was written");
-    assertTrue(tight || refused == 0, "a disk with room did not start");
+    assertTrue(smallDisk || refused == 0, "a disk with room did not start");
   }
 
   private static StoreState state(SimDisk disk, OrderedStore index) throws IOException {

@@ -28,7 +28,7 @@ class TombstoneTest {
 
   private SimDisk disk = new SimDisk(new Random(1));
   private StoreState state;
-  private StoreWriter core;
+  private StoreWriter writer;
   private Compactor compactor;
 
   TombstoneTest() throws IOException {
@@ -37,8 +37,8 @@ class TombstoneTest {
 
   private void start(OrderedStore index) throws IOException {
     state = new StoreState(new BlockLog(disk, 99, OPTIONS.segmentBytes()), new BlockIndex(index));
-    core = StoreWriter.recover(state, disk, OPTIONS);
-    compactor = new Compactor(state, core, new TurnWorld());
+    writer = StoreWriter.recover(state, disk, OPTIONS);
+    compactor = new Compactor(state, writer, new TurnWorld());
   }
 
   /**
@@ -50,11 +50,11 @@ class TombstoneTest {
     put(SMALL, 100);
     put(BIG, 90_000);
     put(SECOND, 115_000);
-    core.delete(List.of(BIG));
-    core.sync();
+    writer.delete(List.of(BIG));
+    writer.sync();
     do {
       compactor.step();
-      core.sync();
+      writer.sync();
     } while (segmentOf(SMALL) == 1);
     assertEquals(2, segmentOf(SMALL));
 
@@ -62,12 +62,12 @@ class TombstoneTest {
     start(new MemoryStore());
     assertEquals(2, segmentOf(SMALL));
     put(THIRD, 100_000);
-    core.delete(List.of(SMALL, SECOND));
-    core.sync();
+    writer.delete(List.of(SMALL, SECOND));
+    writer.sync();
     while (disk.list().contains(SegmentName.of(2))) {
       assertTrue(compactor.step());
-      core.sync();
-      core.reclaim();
+      writer.sync();
+      writer.reclaim();
     }
     assertTrue(disk.list().contains(SegmentName.of(1)));
 
@@ -83,8 +83,8 @@ class TombstoneTest {
 
   private void put(BlockKey key, int length) throws IOException {
     byte[] whole = Bytes.random(key.chunk(), length);
-    core.write(Bytes.write(key, 1, 0, 0, 0, whole), Bytes.direct(whole));
-    core.seal(key, Bytes.GROUP, 1, 0, 0, length);
-    core.sync();
+    writer.write(Bytes.write(key, 1, 0, 0, 0, whole), Bytes.direct(whole));
+    writer.seal(key, Bytes.GROUP, 1, 0, 0, length);
+    writer.sync();
   }
 }

@@ -27,35 +27,35 @@ class WorkPerBlockTest {
     script.end();
   }
 
-  private <T extends CrashOp> List<T> done(Class<T> kind) {
+  private <T extends CrashOp> List<T> recorded(Class<T> kind) {
     return script.history().stream().skip(before).filter(kind::isInstance).map(kind::cast).toList();
   }
 
   @Test
-  void piecesGoToTheDiskAsTheyLie() {
+  void largePayloadsAreWrittenWithoutCopying() {
     int pieces = 8;
     int bytes = pieces * PayloadPool.SLOT_BYTES;
     script.pieceBytes = PayloadPool.SLOT_BYTES;
     script.put(2, 1, 10, bytes);
     script.turn();
-    List<CrashOp.Write> writes = done(CrashOp.Write.class);
+    List<CrashOp.Write> writes = recorded(CrashOp.Write.class);
     assertEquals(pieces + 1, writes.size(), "one for each piece, one for the seal");
     for (CrashOp.Write write : writes.subList(0, pieces)) {
       // The write exceeds the appender's buffer, so the payload was not copied.
       assertEquals(DirectAppender.PAGE + PayloadPool.SLOT_BYTES, write.data().length);
     }
     assertTrue(writes.stream().mapToInt(w -> w.data().length).sum() < bytes * 1.005);
-    assertEquals(1, done(CrashOp.Sync.class).size());
+    assertEquals(1, recorded(CrashOp.Sync.class).size());
   }
 
   @Test
-  void smallBlocksThatWaitTogetherShareEverything() {
+  void queuedSmallBlocksShareOneWriteAndOneSync() {
     for (int chunk = 2; chunk < 42; chunk++) {
       script.put(chunk, 1, 10, CrashScript.SLICE);
     }
     script.turn();
-    assertEquals(1, done(CrashOp.Write.class).size());
-    assertEquals(1, done(CrashOp.Sync.class).size());
-    assertEquals(0, done(CrashOp.Commit.class).size(), "the index waits for its checkpoint");
+    assertEquals(1, recorded(CrashOp.Write.class).size());
+    assertEquals(1, recorded(CrashOp.Sync.class).size());
+    assertEquals(0, recorded(CrashOp.Commit.class).size(), "the index waits for its checkpoint");
   }
 }

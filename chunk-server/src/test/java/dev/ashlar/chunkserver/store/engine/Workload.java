@@ -59,16 +59,16 @@ final class Workload {
   }
 
   /** Performs one random operation. */
-  void step(StoreWriter core, Compactor compactor) throws IOException {
+  void step(StoreWriter storeWriter, Compactor compactor) throws IOException {
     try {
       switch (random.nextInt(20)) {
-        case 0, 1, 2, 3, 4 -> begin(core);
-        case 5, 6, 7, 8, 9, 10 -> go(core);
-        case 11, 12, 13 -> delete(core);
-        case 14 -> core.mark();
-        case 15 -> core.reclaim();
+        case 0, 1, 2, 3, 4 -> begin(storeWriter);
+        case 5, 6, 7, 8, 9, 10 -> go(storeWriter);
+        case 11, 12, 13 -> delete(storeWriter);
+        case 14 -> storeWriter.mark();
+        case 15 -> storeWriter.reclaim();
         case 16 -> compactor.step();
-        default -> sync(core);
+        default -> sync(storeWriter);
       }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NO_SPACE) {
@@ -78,8 +78,8 @@ final class Workload {
     }
   }
 
-  void sync(StoreWriter core) throws IOException {
-    core.sync();
+  void sync(StoreWriter storeWriter) throws IOException {
+    storeWriter.sync();
     promised.putAll(mayBe);
     promised.keySet().removeAll(mayBeGone);
     gone.addAll(mayBeGone);
@@ -87,9 +87,9 @@ final class Workload {
     mayBeGone.clear();
   }
 
-  private void begin(StoreWriter core) throws IOException {
+  private void begin(StoreWriter storeWriter) throws IOException {
     if (!gone.isEmpty() && random.nextInt(5) == 0) {
-      again(core, gone.remove(random.nextInt(gone.size())));
+      again(storeWriter, gone.remove(random.nextInt(gone.size())));
       return;
     }
     long chunk = random.nextInt(CHUNKS);
@@ -110,17 +110,17 @@ final class Workload {
     Writing w = new Writing(whole, keep == 0 || base == null ? 0 : base.version(), keep, ++epochs);
     if (keep < whole.length) {
       writing.put(key, w);
-      append(core, key, w);
+      append(storeWriter, key, w);
     } else {
-      seal(core, key, w);
+      seal(storeWriter, key, w);
     }
   }
 
-  private void again(StoreWriter core, BlockKey key) throws IOException {
+  private void again(StoreWriter storeWriter, BlockKey key) throws IOException {
     byte[] whole = Bytes.random(random.nextLong(), 1 + random.nextInt(2 * SLICE));
     Writing w = new Writing(whole, 0, 0, ++epochs);
     writing.put(key, w);
-    append(core, key, w);
+    append(storeWriter, key, w);
   }
 
   private byte[] content(BlockKey key) {
@@ -142,46 +142,46 @@ final class Workload {
     return found;
   }
 
-  private void go(StoreWriter core) throws IOException {
+  private void go(StoreWriter storeWriter) throws IOException {
     if (writing.isEmpty()) {
-      begin(core);
+      begin(storeWriter);
       return;
     }
     BlockKey key = List.copyOf(writing.keySet()).get(random.nextInt(writing.size()));
     Writing w = writing.get(key);
     if (w != null) {
       if (w.done < w.whole.length) {
-        append(core, key, w);
+        append(storeWriter, key, w);
       } else {
-        seal(core, key, w);
+        seal(storeWriter, key, w);
       }
     }
   }
 
-  private void append(StoreWriter core, BlockKey key, Writing w) throws IOException {
+  private void append(StoreWriter storeWriter, BlockKey key, Writing w) throws IOException {
     int bytes = Math.min(w.whole.length - w.done, (1 + random.nextInt(3)) * SLICE);
     byte[] part = Arrays.copyOfRange(w.whole, w.done, w.done + bytes);
     try {
-      core.write(Bytes.write(key, w.epoch, w.base, w.keep, w.done, part), Bytes.direct(part));
+      storeWriter.write(Bytes.write(key, w.epoch, w.base, w.keep, w.done, part), Bytes.direct(part));
       w.done += bytes;
     } catch (AshlarException e) {
-      giveUp(key, e);
+      abandon(key, e);
     }
   }
 
-  private void seal(StoreWriter core, BlockKey key, Writing w) throws IOException {
+  private void seal(StoreWriter storeWriter, BlockKey key, Writing w) throws IOException {
     try {
       mayBe.put(key, w.whole);
-      core.seal(key, Bytes.GROUP + key.chunk() % 2, w.epoch, w.base, w.keep, w.whole.length);
+      storeWriter.seal(key, Bytes.GROUP + key.chunk() % 2, w.epoch, w.base, w.keep, w.whole.length);
       writing.remove(key);
     } catch (AshlarException e) {
       mayBe.remove(key);
-      giveUp(key, e);
+      abandon(key, e);
     }
   }
 
   /** Abandons a write that was fenced by a newer epoch, lost its base, or hit a full disk. */
-  private void giveUp(BlockKey key, AshlarException e) throws AshlarException {
+  private void abandon(BlockKey key, AshlarException e) throws AshlarException {
     if (e.code() != ErrorCode.STALE_EPOCH
         && e.code() != ErrorCode.VERSION_GONE
         && e.code() != ErrorCode.NO_SPACE
@@ -192,7 +192,7 @@ final class Workload {
     refused++;
   }
 
-  private void delete(StoreWriter core) throws IOException {
+  private void delete(StoreWriter storeWriter) throws IOException {
     List<BlockKey> keys = new ArrayList<>(promised.keySet());
     keys.addAll(mayBe.keySet());
     keys.addAll(writing.keySet());
@@ -207,7 +207,7 @@ final class Workload {
     some.forEach(writing::remove);
     mayBeGone.addAll(some);
     try {
-      core.delete(some);
+      storeWriter.delete(some);
     } catch (AshlarException e) {
       // So few deletions fit into one append, so none of them was applied.
       mayBeGone.removeAll(some);

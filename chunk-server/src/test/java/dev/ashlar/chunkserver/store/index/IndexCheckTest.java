@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class IndexCheckTest {
   /** An empty key once kept a disk from opening (DiskSweepTest, seed 20447738385707). */
   @Test
-  void aKeyWithoutBytesIsDamage() {
+  void emptyKeyIsDamage() {
     assertThrows(
         LmdbFile.Damaged.class,
         () -> new IndexCheck().entry(LmdbStore.TABLE, new byte[0], new byte[0]));

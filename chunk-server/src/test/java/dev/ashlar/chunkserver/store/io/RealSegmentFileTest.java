@@ -114,7 +114,7 @@ class RealSegmentFileTest {
   }
 
   @Test
-  void spaceSetAsideIsGivenBack() throws IOException {
+  void preallocatedSpaceIsReleased() throws IOException {
     SegmentFile file = io.create(NAME);
     file.write(0, direct(new byte[8192]));
     file.sync();
@@ -190,11 +190,11 @@ class RealSegmentFileTest {
     file.release();
     file.close();
     assertFalse(file.readCached(into, 100), "Its descriptor may be another file's");
-    assertEquals(List.of(), opened());
+    assertEquals(List.of(), openSegmentNames());
   }
 
   /** Returns the name of each segment file that is open, once per descriptor. */
-  private List<String> opened() throws IOException {
+  private List<String> openSegmentNames() throws IOException {
     List<String> names = new ArrayList<>();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
       for (Path each : all) {
@@ -226,15 +226,15 @@ class RealSegmentFileTest {
       for (SegmentFile file : files) {
         assertArrayEquals(bytes, read(file, bytes.length));
       }
-      assertEquals(RealDiskIo.OPEN_READERS + 2, opened().size(), "What is sent from is open twice");
+      assertEquals(RealDiskIo.OPEN_READERS + 2, openSegmentNames().size(), "What is sent from is open twice");
     }
     assertTrue(sending.isOpen(), "A reply that is being sent needs its file");
     files.getFirst().release();
-    assertEquals(RealDiskIo.OPEN_READERS + 1, opened().size());
+    assertEquals(RealDiskIo.OPEN_READERS + 1, openSegmentNames().size());
     assertTrue(sending.isOpen(), "It was used last");
     for (SegmentFile file : files) {
       file.close();
     }
-    assertEquals(List.of(), opened());
+    assertEquals(List.of(), openSegmentNames());
   }
 }

@@ -62,7 +62,7 @@ class RecordCodecTest {
 
   /** The format is pinned: if this fails, old disks and other versions can no longer be read. */
   @Test
-  void bytesAreTheseForEver() throws DecodeException {
+  void encodingNeverChanges() throws DecodeException {
     assertGolden("01 03 00 01 03", new ErrorReply(ErrorCode.INTERNAL, "\u0003"));
     assertGolden("66 07 02 05 68 65 6c 6c 6f", new MasterRequest.Lookup(1, "hello"));
     assertGolden("67 01 53", new MasterRequest.GetAttr(-42));
@@ -135,7 +135,7 @@ class RecordCodecTest {
   }
 
   @Test
-  void recordsInsideGrowToo() throws DecodeException {
+  void nestedRecordsMayGainComponents() throws DecodeException {
     Shapes.OldOuter earlier =
         new Shapes.OldOuter(new Shapes.Old(1, "x"), List.of(new Shapes.Old(2, "y")), 9);
     Shapes.NewOuter later = RecordCodec.decode(Shapes.NewOuter.class, RecordCodec.encode(earlier));

@@ -66,7 +66,7 @@ class TypedErrorTest {
     "NOT_FOUND, inode 9: no such file or directory: no such object, NO_SUCH_NAME, ''",
     "EXISTS, Disk quota exceeded: already exists, NONE, ''"
   })
-  void sentencesOfReleasedMastersKeepTheirMeaning(
+  void messagesOfReleasedMastersKeepTheirMeaning(
       ErrorCode code, String text, ErrorReason reason, String argument) throws DecodeException {
     AshlarException e = received(new ErrorReply(code, text));
     assertEquals(reason, e.reason());

@@ -83,7 +83,7 @@ class FileSliceTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void slicesArriveAsTheyLieInTheFile(boolean epoll) throws Exception {
+  void slicesArriveUnchanged(boolean epoll) throws Exception {
     with(
         epoll,
         (server, client, file, content) -> {
@@ -144,7 +144,7 @@ class FileSliceTest {
   /** The connection of a stopped process stays open, because its kernel still responds. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void handlerIsToldWhenTheOtherSideTakesNothing(boolean epoll) throws Exception {
+  void handlerIsNotifiedWhenThePeerStopsReading(boolean epoll) throws Exception {
     with(
         epoll,
         RpcOptions.DEFAULT.withStall(Duration.ofMillis(200)),

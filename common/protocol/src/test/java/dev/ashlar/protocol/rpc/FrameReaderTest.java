@@ -94,7 +94,7 @@ class FrameReaderTest {
   /** The simulated socket always has enough data to fill the buffer that it is given. */
   @Test
   @SuppressWarnings("deprecation") // as in PayloadAllocator
-  void ofAStreamOfPiecesNextToNothingIsCopied() {
+  void streamOfLargePayloadsIsHardlyCopied() {
     int pieces = 16;
     Reader reader = new Reader();
     EmbeddedChannel channel = new EmbeddedChannel(reader);

@@ -11,7 +11,7 @@ class LeaderFinderTest {
   private final LeaderFinder finder = new LeaderFinder(List.of("a:1", "b:1", "c:1"));
 
   @Test
-  void goesRoundWithoutALeader() {
+  void cyclesThroughMastersWithoutALeader() {
     finder.failed("a:1");
     assertEquals("b:1", finder.current());
     finder.failed("a:1");

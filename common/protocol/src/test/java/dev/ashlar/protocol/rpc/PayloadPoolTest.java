@@ -34,7 +34,7 @@ class PayloadPoolTest {
   }
 
   @Test
-  void bytesStayHoweverManyAreHeldAndForHoweverLong() {
+  void heldBuffersKeepTheirBytes() {
     List<ByteBuf> held = new ArrayList<>();
     for (int i = 0; i < PayloadPool.SLOTS + 3; i++) {
       held.add(pool.take(SLOT_BYTES).setInt(0, ~i).setInt(SLOT_BYTES - 4, ~i));
@@ -96,7 +96,7 @@ class PayloadPoolTest {
   }
 
   @Test
-  void itKeepsNoProgramFromEnding() throws Exception {
+  void unreleasedBufferDoesNotPreventExit() throws Exception {
     Process program = new ProcessBuilder(JavaProcess.command(Careless.class.getName())).start();
     try {
       assertTrue(program.waitFor(30, TimeUnit.SECONDS));

@@ -36,7 +36,7 @@ class RpcClientFaultTest {
   }
 
   /** Creates a client with the given limits and timeouts. */
-  private static RpcClient hasty(
+  private static RpcClient clientWithLimits(
       int inFlight, int queued, Duration connectTimeout, Duration silence) {
     return new RpcClient(
         "test",
@@ -94,7 +94,7 @@ class RpcClientFaultTest {
 
   @Test
   void serverThatDiesLeavesSentRequestsUnknownAndUnsentOnesUndone() throws Exception {
-    try (RpcClient client = hasty(3, 100, Duration.ofSeconds(3), Duration.ofSeconds(10))) {
+    try (RpcClient client = clientWithLimits(3, 100, Duration.ofSeconds(3), Duration.ofSeconds(10))) {
       EchoServer server = EchoServer.start();
       List<CompletableFuture<RpcReply>> answers = new ArrayList<>();
       for (int i = 0; i < 8; i++) {
@@ -117,8 +117,8 @@ class RpcClientFaultTest {
   }
 
   @Test
-  void requestsOutOfTimeBeforeTheyWereSentAreUnavailable() throws Exception {
-    try (RpcClient client = hasty(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+  void requestsThatExpireBeforeSendingAreUnavailable() throws Exception {
+    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> sent =
           client.send(server.address(), new MasterRequest.GetAttr(1), null, LONG);
@@ -138,7 +138,7 @@ class RpcClientFaultTest {
 
   @Test
   void cancelledRequestsMakeRoomForQueuedOnes() throws Exception {
-    try (RpcClient client = hasty(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> first =
           client.send(server.address(), new MasterRequest.GetAttr(1), null, Duration.ofMillis(100));
@@ -153,7 +153,7 @@ class RpcClientFaultTest {
 
   @Test
   void queueIsBoundedAndCallsWaitForRoom() throws Exception {
-    try (RpcClient client = hasty(1, 2, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client = clientWithLimits(1, 2, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> sent =
           client.send(server.address(), new MasterRequest.GetAttr(0), null, LONG);
@@ -195,7 +195,7 @@ class RpcClientFaultTest {
 
   @Test
   void queuedBytesAreBounded() throws Exception {
-    try (RpcClient client = hasty(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> sent =
           client.send(server.address(), new MasterRequest.GetAttr(0), null, LONG);
@@ -223,7 +223,7 @@ class RpcClientFaultTest {
   @Test
   void serverThatNeverGreetsIsUnavailableAndOnlyTheFirstRequestWaits() throws Exception {
     try (ServerSocket socket = listen();
-        RpcClient client = hasty(10, 100, Duration.ofMillis(100), Duration.ofSeconds(10))) {
+        RpcClient client = clientWithLimits(10, 100, Duration.ofMillis(100), Duration.ofSeconds(10))) {
       assertEquals(
           ErrorCode.UNAVAILABLE,
           RpcTest.code(client.send(address(socket), new MasterRequest.StatFs(), null, LONG)));
@@ -234,7 +234,7 @@ class RpcClientFaultTest {
   @Test
   void stalledServerIsATimeoutAndIsGivenUpAfterLongSilence() throws Exception {
     try (ServerSocket socket = listen();
-        RpcClient client = hasty(10, 100, Duration.ofSeconds(5), Duration.ZERO)) {
+        RpcClient client = clientWithLimits(10, 100, Duration.ofSeconds(5), Duration.ZERO)) {
       CompletableFuture<RpcReply> answer =
           client.send(address(socket), new MasterRequest.StatFs(), null, Duration.ofSeconds(2));
       try (RawPeer peer = new RawPeer(socket.accept())) {
@@ -249,7 +249,7 @@ class RpcClientFaultTest {
   @Test
   void silenceThatIsLongerThanEveryRequestIsNoticed() throws Exception {
     try (ServerSocket socket = listen();
-        RpcClient client = hasty(10, 100, Duration.ofSeconds(5), Duration.ofMillis(300))) {
+        RpcClient client = clientWithLimits(10, 100, Duration.ofSeconds(5), Duration.ofMillis(300))) {
       CompletableFuture<RpcReply> first = ask(client, socket);
       try (RawPeer peer = new RawPeer(socket.accept())) {
         peer.greeting();
@@ -270,7 +270,7 @@ class RpcClientFaultTest {
   }
 
   @Test
-  void serverOfAnotherVersionIsNamedAsSuch() throws Exception {
+  void serverOfAnotherVersionGivesAClearError() throws Exception {
     try (ServerSocket socket = listen();
         RpcClient client = client()) {
       CompletableFuture<RpcReply> answer =
@@ -290,7 +290,7 @@ class RpcClientFaultTest {
   }
 
   @Test
-  void otherServersThanAshlarsAreUnavailable() throws Exception {
+  void serverOfAnotherProtocolIsUnavailable() throws Exception {
     try (ServerSocket socket = listen();
         RpcClient client = client()) {
       CompletableFuture<RpcReply> answer =
@@ -335,14 +335,14 @@ class RpcClientFaultTest {
   @SuppressWarnings("NullAway")
   void anAnswerThatFailsToBeDecodedIsATimeout() throws Exception {
     EmbeddedChannel channel = new EmbeddedChannel();
-    ConnectionSlot lane =
+    ConnectionSlot slot =
         new ConnectionSlot(
             new HostPort("127.0.0.1", 1),
             Role.MASTER,
             EventLoops.shared(),
             RpcOptions.DEFAULT,
             null);
-    ClientConnection connection = new ClientConnection(lane, channel, Role.MASTER, null);
+    ClientConnection connection = new ClientConnection(slot, channel, Role.MASTER, null);
     channel.pipeline().addLast(connection);
     PendingRequest request = new PendingRequest("StatFs", new byte[0], Unpooled.EMPTY_BUFFER, 0);
     connection.send(request);

@@ -368,7 +368,7 @@ class RpcServerFaultTest {
   }
 
   @Test
-  void answersAfterTheEndAreDropped() throws Exception {
+  void repliesAfterTheCloseAreDropped() throws Exception {
     EchoServer server = EchoServer.start();
     CompletableFuture<RpcReply> answer =
         client.send(

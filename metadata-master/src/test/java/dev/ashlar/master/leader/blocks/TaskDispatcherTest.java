@@ -37,7 +37,7 @@ final class TaskDispatcherTest {
   }
 
   @Test
-  void rebuildsNeedSlotsAndChoresDoNot() {
+  void onlyRebuildsNeedSlots() {
     offer("s", 1, TaskDispatcherTest::rebuild);
     offer("s", 1, TaskDispatcherTest::rebuild);
     offer("s", 0, id -> new Task.Delete(id, 2, List.of(BLOCK)));
@@ -83,7 +83,7 @@ final class TaskDispatcherTest {
   }
 
   @Test
-  void anOrderThatTheServerDoesNotHaveIsTakenBack() {
+  void taskThatTheServerDoesNotListIsCancelled() {
     offer("s", 1, TaskDispatcherTest::rebuild);
     offer("s", 1, TaskDispatcherTest::rebuild);
     offer("s", 0, id -> new Task.Delete(id, 2, List.of(BLOCK)));

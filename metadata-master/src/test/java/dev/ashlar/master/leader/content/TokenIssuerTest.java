@@ -32,7 +32,7 @@ final class TokenIssuerTest {
   /** A chunk may take that long to fill, and the writer may have no other copy of its bytes. */
   @Test
   void writeTokenLastsADay() {
-    Tokens tokens = signing().tokens(0);
+    Tokens tokens = issuer().tokens(0);
     assertEquals(3_600_000, tokens.issue(1, 1, BlockToken.READ, 0, 1).expiresMs());
     assertEquals(
         86_401_000, tokens.issue(1, 1, BlockToken.READ | BlockToken.WRITE, 1, 1).expiresMs());
@@ -41,21 +41,21 @@ final class TokenIssuerTest {
   /** A chunk server need not verify a token that it has seen before. */
   @Test
   void recentReadTokenIsReused() {
-    TokenIssuer signing = signing();
-    BlockToken first = signing.tokens(0).issue(1, 1, BlockToken.READ, 0, 1);
+    TokenIssuer issuer = issuer();
+    BlockToken first = issuer.tokens(0).issue(1, 1, BlockToken.READ, 0, 1);
     wallMs = 200_000;
-    BlockToken second = signing.tokens(0).issue(1, 1, BlockToken.READ, 0, 1);
+    BlockToken second = issuer.tokens(0).issue(1, 1, BlockToken.READ, 0, 1);
     assertEquals(first.expiresMs(), second.expiresMs());
     assertArrayEquals(first.mac(), second.mac());
     wallMs = 300_000;
     assertNotEquals(
-        first.expiresMs(), signing.tokens(0).issue(1, 1, BlockToken.READ, 0, 1).expiresMs());
+        first.expiresMs(), issuer.tokens(0).issue(1, 1, BlockToken.READ, 0, 1).expiresMs());
   }
 
   /** All requests share the key's signer. */
   @Test
   void concurrentlyIssuedTokensAreValid() throws Exception {
-    TokenIssuer signing = signing();
+    TokenIssuer issuer = issuer();
     TokenSigner proof = new TokenSigner(1, SECRET);
     try (ExecutorService threads =
         Executors.newFixedThreadPool(4, Thread.ofPlatform().name("sign-", 0).factory())) {
@@ -64,7 +64,7 @@ final class TokenIssuerTest {
               4,
               () ->
                   LongStream.range(0, 5_000)
-                      .mapToObj(i -> signing.tokens(0).issue(i, 1, BlockToken.READ, 0, 1))
+                      .mapToObj(i -> issuer.tokens(0).issue(i, 1, BlockToken.READ, 0, 1))
                       .toList());
       for (Future<List<BlockToken>> made : threads.invokeAll(signers)) {
         for (BlockToken token : made.get()) {
@@ -74,16 +74,16 @@ final class TokenIssuerTest {
     }
   }
 
-  private TokenIssuer signing() {
+  private TokenIssuer issuer() {
     MemoryStore store = new MemoryStore();
     try (WriteTxn txn = store.write()) {
       new MetadataState().apply(txn, new LogCommand.InitCluster(1, "mirror-1", 1, SECRET), 1);
       txn.commit();
     }
-    TokenIssuer signing = new TokenIssuer(Duration.ofHours(1), Duration.ofDays(1), () -> wallMs);
+    TokenIssuer issuer = new TokenIssuer(Duration.ofHours(1), Duration.ofDays(1), () -> wallMs);
     try (ReadTxn txn = store.read()) {
-      signing.update(Topology.load(txn), 0);
+      issuer.update(Topology.load(txn), 0);
     }
-    return signing;
+    return issuer;
   }
 }

@@ -173,7 +173,7 @@ final class LeaseMonitorTest {
 
   /** A renewal may arrive after a pause has ended, but before it is detected. */
   @Test
-  void aPauseProlongsNothingThatWasRenewedSince() throws Exception {
+  void pauseDoesNotExtendLeasesRenewedAfterIt() throws Exception {
     long epoch = lease("f");
     leases.run(() -> false, wall / 1_000_000);
     now += 3600 * SECOND;

@@ -84,7 +84,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void silenceMakesItSuspectAndThenDownAndAHeartbeatMendsIt() {
+  void silentServerIsSuspectThenDownUntilItsNextHeartbeat() {
     register(s1);
     seconds(9);
     assertEquals(Health.UP, health(s1));
@@ -98,7 +98,7 @@ final class LivenessTrackerTest {
   }
 
   @Test
-  void timeInWhichTheLeaderStoodStillIsSilenceButNoReasonForSuspicion() {
+  void leaderPauseCountsAsSilenceButMakesNoServerSuspect() {
     register(s1);
     seconds(60);
     liveness.paused(Duration.ofSeconds(60).toNanos());
@@ -190,7 +190,7 @@ final class LivenessTrackerTest {
 
   /** The disk was pulled from a running server, which reports it as failed until it restarts. */
   @Test
-  void aDiskThatWasPulledOutIsFoundWhereItIsNow() {
+  void pulledDiskIsFoundOnItsNewServer() {
     register(s1);
     s1.state = DiskState.FAILED;
     beat(s1);
@@ -207,7 +207,7 @@ final class LivenessTrackerTest {
 
   /** The disk was briefly in another server, and is back in its own. */
   @Test
-  void aDiskThatCouldNotBeOpenedElsewhereIsFoundWhereItIsNow() {
+  void diskThatFailedToOpenElsewhereIsFoundOnItsOwnServer() {
     register(s1);
     s1.state = DiskState.FAILED;
     beat(s1);
@@ -297,7 +297,7 @@ final class LivenessTrackerTest {
 
   /** The new leader has not heard from either process yet. */
   @Test
-  void aNewLeaderTakesALateHeartbeatForNothingToo() {
+  void newLeaderAlsoRefusesALateHeartbeat() {
     register(s1);
     FakeServer later = new FakeServer("s1", 201);
     later.boot = s1.boot + 1;

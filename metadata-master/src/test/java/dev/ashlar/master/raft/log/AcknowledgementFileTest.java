@@ -12,10 +12,10 @@ class AcknowledgementFileTest {
   @Test
   void closingOnAnInterruptedThreadUnlocksTheDirectory(@TempDir Path dir) throws IOException {
     for (int attempt = 0; attempt < 20; attempt++) {
-      AcknowledgementFile promises = assertDoesNotThrow(() -> AcknowledgementFile.open(dir));
-      promises.begin("m1", -1, dir.resolve("current"), _ -> {});
+      AcknowledgementFile acknowledgements = assertDoesNotThrow(() -> AcknowledgementFile.open(dir));
+      acknowledgements.begin("m1", -1, dir.resolve("current"), _ -> {});
       Thread.currentThread().interrupt();
-      promises.close();
+      acknowledgements.close();
       assertTrue(Thread.interrupted());
     }
   }

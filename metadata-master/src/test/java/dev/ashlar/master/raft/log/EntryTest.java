@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** The payload of a log entry. */
 final class EntryTest {
   @Test
-  void comesBackAsItWas() {
+  void entrySurvivesTheRoundTrip() {
     Entry back =
         Entry.decode(
             ByteBuffer.wrap(
@@ -24,7 +24,7 @@ final class EntryTest {
   }
 
   @Test
-  void repliesComeBack() {
+  void repliesSurviveTheRoundTrip() {
     List<byte[]> replies =
         Entry.decodeReplies(ByteBuffer.wrap(Entry.encodeReplies(List.of(new byte[] {9}))));
     assertArrayEquals(new byte[] {9}, replies.getFirst());

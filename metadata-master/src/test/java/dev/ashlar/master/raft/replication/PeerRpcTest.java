@@ -82,7 +82,7 @@ public final class PeerRpcTest {
   @TempDir Path dir;
 
   @Test
-  void entriesThatComeTwiceAreAnsweredOnceTheyAreSynced() throws Exception {
+  void duplicateEntriesAreAcknowledgedOnlyAfterTheSync() throws Exception {
     try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       assertEquals(1, group.count("a"));
       RatisReplicator leader = group.leader();
@@ -195,7 +195,7 @@ public final class PeerRpcTest {
 
   /** Otherwise, a deadlock: the leader holds a lock that the appender needs, and waits for it. */
   @Test
-  void aHigherTermIsReportedByAnotherThreadThanTheAppenders() throws Exception {
+  void higherTermIsNotReportedOnTheAppenderThread() throws Exception {
     String follower = "127.0.0.1:" + Ports.free();
     AppendEntriesRequestProto request =
         AppendEntriesRequestProto.newBuilder()
@@ -252,7 +252,7 @@ public final class PeerRpcTest {
 
   /** It cannot reply while it syncs the last part. An earlier failed part must not count. */
   @Test
-  void aNewMasterThatSyncsItsSnapshotIsNotGivenUp() throws Exception {
+  void leaderWaitsForANewMasterThatSyncsItsSnapshot() throws Exception {
     String newcomer = "127.0.0.1:" + Ports.free();
     RaftRpcRequestProto head =
         RaftRpcRequestProto.newBuilder().setReplyId(ByteString.copyFrom("n2", UTF_8)).build();
@@ -479,9 +479,9 @@ public final class PeerRpcTest {
           Stream.of("n1", "n2", "n3").map(group::get).filter(r -> r != hanging).toList();
       synchronized (hanging.acknowledgements()) {
         TestGroup.await("another to lead", () -> others.stream().anyMatch(Replicator::isLeader));
-        RatisReplicator heir =
+        RatisReplicator successor =
             others.stream().filter(Replicator::isLeader).findFirst().orElseThrow();
-        assertEquals("2", new String(TestGroup.get(heir.propose("a".getBytes(UTF_8))), UTF_8));
+        assertEquals("2", new String(TestGroup.get(successor.propose("a".getBytes(UTF_8))), UTF_8));
       }
       TestGroup.await("the old one to catch up", () -> TestGroup.read(hanging, "a") == 2);
       assertEquals(List.of(), group.fatal);

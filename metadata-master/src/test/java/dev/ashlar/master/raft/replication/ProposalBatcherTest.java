@@ -41,7 +41,7 @@ final class ProposalBatcherTest {
   private final BlockingQueue<Throwable> fatal = new LinkedBlockingQueue<>();
   private int number;
 
-  private ProposalBatcher grouper(Duration gather) {
+  private ProposalBatcher newBatcher(Duration gather) {
     return new ProposalBatcher(
         "test",
         entry -> {
@@ -60,24 +60,24 @@ final class ProposalBatcherTest {
     return a;
   }
 
-  private List<CompletableFuture<byte[]>> propose(ProposalBatcher g, int count) {
+  private List<CompletableFuture<byte[]>> propose(ProposalBatcher batcher, int count) {
     List<CompletableFuture<byte[]>> replies = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      replies.add(g.propose(new byte[] {(byte) number++}));
+      replies.add(batcher.propose(new byte[] {(byte) number++}));
     }
     return replies;
   }
 
   @Test
   void commandsAreBatchedWhileEntriesAreInFlight() throws Exception {
-    try (ProposalBatcher g = grouper(Duration.ZERO)) {
+    try (ProposalBatcher batcher = newBatcher(Duration.ZERO)) {
       List<CompletableFuture<byte[]>> replies = new ArrayList<>();
       List<Appended> underWay = new ArrayList<>();
       for (int i = 0; i < IN_FLIGHT; i++) {
-        replies.addAll(propose(g, 1));
+        replies.addAll(propose(batcher, 1));
         underWay.add(next());
       }
-      replies.addAll(propose(g, 5));
+      replies.addAll(propose(batcher, 5));
       underWay.getFirst().succeed();
       Appended five = next();
       assertEquals(5, five.size());
@@ -92,46 +92,46 @@ final class ProposalBatcherTest {
   /** Clients often send again right after a reply, so the batcher waits for them. */
   @Test
   void anEntryWaitsForAsManyCommandsAsWereAnswered() throws Exception {
-    try (ProposalBatcher g = grouper(LONG)) {
-      fill(g, 3);
-      var _ = propose(g, 1);
-      var _ = propose(g, 1);
-      var _ = propose(g, 1);
+    try (ProposalBatcher batcher = newBatcher(LONG)) {
+      fill(batcher, 3);
+      var _ = propose(batcher, 1);
+      var _ = propose(batcher, 1);
+      var _ = propose(batcher, 1);
       assertEquals(3, next().size());
     }
   }
 
   @Test
   void callersOfTwoEntriesThatAreAnsweredTogetherShareTheNext() throws Exception {
-    try (ProposalBatcher g = grouper(LONG)) {
-      fill(g, 3);
-      var _ = propose(g, 3);
+    try (ProposalBatcher batcher = newBatcher(LONG)) {
+      fill(batcher, 3);
+      var _ = propose(batcher, 3);
       Appended three = next();
-      var _ = propose(g, 1);
+      var _ = propose(batcher, 1);
       Appended one = next();
       three.succeed();
       one.succeed();
       for (int i = 0; i < 4; i++) {
-        var _ = propose(g, 1);
+        var _ = propose(batcher, 1);
       }
       assertEquals(4, next().size());
     }
   }
 
   @Test
-  void itDoesNotWaitForLong() throws Exception {
-    try (ProposalBatcher g = grouper(Duration.ofMillis(1))) {
-      fill(g, 3);
-      var _ = propose(g, 1);
+  void batchingDelayIsBounded() throws Exception {
+    try (ProposalBatcher batcher = newBatcher(Duration.ofMillis(1))) {
+      fill(batcher, 3);
+      var _ = propose(batcher, 1);
       assertEquals(1, next().size());
     }
   }
 
   @Test
   void singleClientIsNotDelayed() throws Exception {
-    try (ProposalBatcher g = grouper(LONG)) {
+    try (ProposalBatcher batcher = newBatcher(LONG)) {
       for (int i = 0; i < 3; i++) {
-        var _ = propose(g, 1);
+        var _ = propose(batcher, 1);
         Appended one = next();
         assertEquals(1, one.size());
         one.succeed();
@@ -142,9 +142,9 @@ final class ProposalBatcherTest {
   @Test
   void closingCompletesAllWaitingProposals() throws Exception {
     CompletableFuture<byte[]> reply;
-    try (ProposalBatcher g = grouper(LONG)) {
-      fill(g, 3);
-      reply = propose(g, 1).getFirst();
+    try (ProposalBatcher batcher = newBatcher(LONG)) {
+      fill(batcher, 3);
+      reply = propose(batcher, 1).getFirst();
       awaitGathering();
     }
     next().succeed();
@@ -167,10 +167,10 @@ final class ProposalBatcherTest {
   }
 
   @Test
-  void aFailureIsEverybodysInTheEntry() throws Exception {
-    try (ProposalBatcher g = grouper(LONG)) {
-      fill(g, 3);
-      List<CompletableFuture<byte[]>> replies = propose(g, 3);
+  void failedEntryFailsAllItsCommands() throws Exception {
+    try (ProposalBatcher batcher = newBatcher(LONG)) {
+      fill(batcher, 3);
+      List<CompletableFuture<byte[]>> replies = propose(batcher, 3);
       next()
           .done
           .completeExceptionally(
@@ -184,9 +184,9 @@ final class ProposalBatcherTest {
 
   /** A leader that can no longer submit entries would block every client. */
   @Test
-  void anErrorWhileItSubmitsStopsTheMaster() throws Exception {
+  void errorDuringSubmissionStopsTheMaster() throws Exception {
     OutOfMemoryError error = new OutOfMemoryError("a test");
-    try (ProposalBatcher g =
+    try (ProposalBatcher batcher =
         new ProposalBatcher(
             "test",
             entry -> {
@@ -195,10 +195,10 @@ final class ProposalBatcherTest {
             () -> 7,
             LONG,
             (why, cause) -> fatal.add(cause))) {
-      var _ = propose(g, 1);
+      var _ = propose(batcher, 1);
       assertSame(error, fatal.poll(LONG.toSeconds(), TimeUnit.SECONDS));
       ExecutionException e =
-          assertThrows(ExecutionException.class, () -> outcome(propose(g, 1).getFirst()));
+          assertThrows(ExecutionException.class, () -> outcome(propose(batcher, 1).getFirst()));
       assertInstanceOf(ReplicationException.class, e.getCause());
     }
   }
@@ -208,13 +208,13 @@ final class ProposalBatcherTest {
   }
 
   /** Leaves the batcher idle, just after it has answered {@code count} commands. */
-  private void fill(ProposalBatcher g, int count) throws InterruptedException {
+  private void fill(ProposalBatcher batcher, int count) throws InterruptedException {
     List<Appended> underWay = new ArrayList<>();
     for (int i = 0; i < IN_FLIGHT; i++) {
-      var _ = propose(g, 1);
+      var _ = propose(batcher, 1);
       underWay.add(next());
     }
-    var _ = propose(g, count - 1);
+    var _ = propose(batcher, count - 1);
     underWay.getFirst().succeed();
     Appended filled = next();
     assertEquals(count - 1, filled.size());

@@ -232,7 +232,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aTornEndOfTheLogIsRefusedInWords() throws Exception {
+  void tornLogTailIsRefusedWithAClearError() throws Exception {
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
       for (int i = 0; i < 20; i++) {
         g.count("x");
@@ -303,7 +303,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void threeAgreeOverTheLossOfALeader() throws Exception {
+  void threeMastersAgreeAfterLosingTheirLeader() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       for (int i = 0; i < 30; i++) {
         g.count("x");
@@ -322,7 +322,7 @@ final class RatisReplicatorTest {
   }
 
   @Test
-  void aFollowerThatIsFarBehindTakesASnapshot() throws Exception {
+  void laggingFollowerInstallsASnapshot() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, small())) {
       g.count("x");
       String away = g.followerName();
@@ -391,13 +391,13 @@ final class RatisReplicatorTest {
     try (TestGroup g = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       g.count("x");
       String full = g.followerName();
-      String heir =
+      String successor =
           Stream.of("n1", "n2", "n3")
               .filter(n -> !n.equals(full) && !n.equals(g.leaderName()))
               .findFirst()
               .orElseThrow();
       Files.createDirectory(StartCheck.current(g.setup(full)).resolve("raft-meta.tmp"));
-      g.leader().transfer(heir);
+      g.leader().transfer(successor);
       TestGroup.await(
           "the follower to stop",
           () -> g.fatal.stream().anyMatch(f -> f.startsWith(full + ": ") && f.contains("vote")));
@@ -459,7 +459,7 @@ final class RatisReplicatorTest {
 
   /** The member dies or is partitioned while it catches up, and the leader is never idle. */
   @Test
-  void aNewMemberThatFallsSilentIsGivenUpOnABusyCluster() throws Exception {
+  void addingASilentMemberFailsOnABusyCluster() throws Exception {
     AtomicBoolean done = new AtomicBoolean();
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS);
         ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -496,9 +496,9 @@ final class RatisReplicatorTest {
   void leadershipMovesOnRequest() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       g.count("x");
-      String heir = g.followerName();
-      g.leader().transfer(heir);
-      TestGroup.await("the heir to lead", () -> g.get(heir).isLeader());
+      String successor = g.followerName();
+      g.leader().transfer(successor);
+      TestGroup.await("the heir to lead", () -> g.get(successor).isLeader());
       assertTrue(g.count("x") >= 2);
     }
   }

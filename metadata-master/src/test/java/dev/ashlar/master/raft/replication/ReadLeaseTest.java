@@ -15,7 +15,7 @@ final class ReadLeaseTest {
   }
 
   @Test
-  void itRunsFromTheSubmissionAndNotFromTheReply() {
+  void leaseStartsAtTheSubmissionAndNotAtTheReply() {
     lease.renew(1, 1000);
     assertTrue(lease.valid(1, 1099));
     assertFalse(lease.valid(1, 1100));
@@ -39,7 +39,7 @@ final class ReadLeaseTest {
   }
 
   @Test
-  void givingLeadershipAwayEndsItForEverythingSubmittedBefore() {
+  void leadershipTransferVoidsEarlierSubmissions() {
     lease.renew(1, 1000);
     lease.suspend();
     lease.renew(1, 1005);
@@ -59,7 +59,7 @@ final class ReadLeaseTest {
   }
 
   @Test
-  void itCanBeTurnedOff() {
+  void leaseCanBeDisabled() {
     ReadLease off = new ReadLease(100, false);
     off.renew(1, 1000);
     assertFalse(off.valid(1, 1001));

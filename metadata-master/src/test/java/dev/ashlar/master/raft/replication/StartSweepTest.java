@@ -127,7 +127,7 @@ final class StartSweepTest {
       content = content(store);
       applied = store.applied();
     }
-    assertEquals(null, accepted(good));
+    assertEquals(null, startupError(good));
     assertTrue(content.size() > 10 && whole.last() > whole.first() + 40, () -> "" + whole);
   }
 
@@ -182,7 +182,7 @@ final class StartSweepTest {
   private void sweep(int places) throws IOException {
     for (Path file : files(good)) {
       for (Harm harm : harms(good.relativize(file), Files.size(file), places)) {
-        suffer(harm);
+        checkHarm(harm);
       }
     }
   }
@@ -203,7 +203,7 @@ final class StartSweepTest {
       long at =
           i % 4 == 3
               ? size - 1 - random.nextLong(Math.min(size, 64))
-              : used(good.resolve(file), edge);
+              : usedOffset(good.resolve(file), edge);
       int bit = random.nextInt(8);
       harms.add(new Harm(file, "bit " + bit + " flipped at " + at, f -> flip(f, at, bit)));
       harms.add(new Harm(file, "cut to " + at, f -> resize(f, at)));
@@ -220,7 +220,7 @@ final class StartSweepTest {
   }
 
   /** Picks an offset below the limit, preferably of a non-zero byte: a store is mostly zeros. */
-  private long used(Path file, long limit) throws IOException {
+  private long usedOffset(Path file, long limit) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     long at = random.nextLong(limit);
     for (int tries = 0; tries < 200 && bytes[(int) at] == 0; tries++) {
@@ -229,14 +229,14 @@ final class StartSweepTest {
     return at;
   }
 
-  private void suffer(Harm harm) throws IOException {
+  private void checkHarm(Harm harm) throws IOException {
     Path copy = root.resolve("copy");
     deleteTree(copy);
     copy(good, copy);
     harm.change().to(copy.resolve(harm.file()));
     String what = harm.file() + " " + harm.what() + ", seed " + seed;
     boolean same = same(good.resolve(harm.file()), copy.resolve(harm.file()));
-    String refusal = accepted(copy);
+    String refusal = startupError(copy);
     if (refusal != null) {
       assertTrue(refusal.contains("masters replace n1"), () -> what + ": " + refusal);
       assertFalse(same, () -> what + " changed nothing, but: " + refusal);
@@ -291,16 +291,16 @@ final class StartSweepTest {
   }
 
   /** Runs the startup checks. Returns the error message, or null if they pass. */
-  private @Nullable String accepted(Path dir) throws IOException {
+  private @Nullable String startupError(Path dir) throws IOException {
     try {
-      AcknowledgementFile promises;
+      AcknowledgementFile acknowledgements;
       try {
-        promises = AcknowledgementFile.open(dir);
+        acknowledgements = AcknowledgementFile.open(dir);
       } catch (IOException e) {
         return String.valueOf(RatisReplicator.openFailure(at(dir), e).getMessage());
       }
-      try (promises) {
-        new LogStateMachine(at(dir), promises, (t, n, c) -> c, (why, cause) -> {}).check();
+      try (acknowledgements) {
+        new LogStateMachine(at(dir), acknowledgements, (t, n, c) -> c, (why, cause) -> {}).check();
       }
       return null;
     } catch (AshlarException e) {
@@ -339,7 +339,7 @@ final class StartSweepTest {
 
   /** The master was killed right after a snapshot, which replaced all earlier entries. */
   @Test
-  void aLogWithoutEntriesIsOne() throws IOException {
+  void logWithoutEntriesIsValid() throws IOException {
     Path log = Files.createDirectory(root.resolve("begun")).resolve("log_inprogress_500");
     Files.writeString(log, "RaftLog1");
     int most = RaftSettings.MAX_ENTRY_BYTES;
@@ -349,7 +349,7 @@ final class StartSweepTest {
 
   /** The content of these files does not matter, but Ratis must be able to write them. */
   @Test
-  void aFolderWhereAFileIsWrittenIsDamage() throws IOException {
+  void directoryInPlaceOfAFileIsDamage() throws IOException {
     Path copy = root.resolve("folders");
     for (String file :
         List.of(
@@ -360,24 +360,24 @@ final class StartSweepTest {
       Path folder = StartCheck.current(at(copy)).resolve(file).normalize();
       Files.deleteIfExists(folder);
       Files.createDirectory(folder);
-      assertTrue(String.valueOf(accepted(copy)).contains(folder + " is a directory"), file);
+      assertTrue(String.valueOf(startupError(copy)).contains(folder + " is a directory"), file);
       deleteTree(copy);
     }
   }
 
   /** The master was killed before the last rename of a new member list. */
   @Test
-  void aListOfMembersThatOnlyLackedItsNameGetsIt() throws IOException {
+  void interruptedRenameOfTheMemberListIsCompleted() throws IOException {
     Path copy = root.resolve("renamed");
     copy(good, copy);
     Path list = StartCheck.current(at(copy)).resolve(StartCheck.CONF_FILE);
     byte[] next = Files.readAllBytes(list);
     Files.write(
         list, LogEntryProto.parseFrom(next).toBuilder().setIndex(1 << 20).build().toByteArray());
-    assertTrue(String.valueOf(accepted(copy)).contains("lists the members"));
+    assertTrue(String.valueOf(startupError(copy)).contains("lists the members"));
     Files.write(Path.of(list + AtomicFileOutputStream.TMP_EXTENSION), next);
     Files.write(Path.of(list + AtomicFileOutputStream.TWIN_EXTENSION), next);
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     assertArrayEquals(next, Files.readAllBytes(list));
   }
 
@@ -388,7 +388,7 @@ final class StartSweepTest {
     Path last = lastSegment(copy);
     long size = Files.size(last);
     noise(last, size, 700);
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     assertEquals(size, Files.size(last));
   }
 
@@ -410,24 +410,24 @@ final class StartSweepTest {
       long size = Files.size(last);
       write(last, size, wrongEntry());
       cut.to(last);
-      assertEquals(null, accepted(copy));
+      assertEquals(null, startupError(copy));
       assertEquals(size, Files.size(last));
     }
   }
 
   /** Without an acknowledgement file, as after an older release, nothing is truncated. */
   @Test
-  void whereNothingIsKnownNothingIsCutOff() throws IOException {
+  void nothingIsTruncatedWithoutAnAcknowledgementFile() throws IOException {
     Path copy = root.resolve("old");
     copy(good, copy);
     forgetBoot(copy);
     Files.delete(copy.resolve(AcknowledgementFile.FILE));
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     Files.delete(copy.resolve(AcknowledgementFile.FILE));
     Path last = lastSegment(copy);
     write(last, 8, new byte[] {(byte) 0xFF, (byte) 0xFF, 0x7F});
     long size = Files.size(last);
-    assertTrue(accepted(copy) != null);
+    assertTrue(startupError(copy) != null);
     assertEquals(size, Files.size(last));
   }
 
@@ -439,7 +439,7 @@ final class StartSweepTest {
     Path last = lastSegment(copy);
     long size = Files.size(last);
     write(last, size, wrongEntry());
-    String refusal = accepted(copy);
+    String refusal = startupError(copy);
     assertTrue(refusal != null && refusal.contains("--accept-torn-end"), refusal);
     assertEquals(size + WRONG_BYTES, Files.size(last), "Nothing was changed");
     RaftSetup strict = setup;
@@ -463,10 +463,10 @@ final class StartSweepTest {
                 true),
             null);
     try {
-      assertEquals(null, accepted(copy));
+      assertEquals(null, startupError(copy));
       assertEquals(size, Files.size(last));
       resize(last, size - 30);
-      assertTrue(accepted(copy) != null, "What is surely lost is not accepted");
+      assertTrue(startupError(copy) != null, "What is surely lost is not accepted");
     } finally {
       setup = strict;
     }
@@ -489,7 +489,7 @@ final class StartSweepTest {
       copy(good, copy);
       forgetBoot(copy);
       change.to(lastSegment(copy));
-      assertTrue(accepted(copy) != null);
+      assertTrue(startupError(copy) != null);
     }
   }
 
@@ -500,11 +500,11 @@ final class StartSweepTest {
     Path file = StartCheck.current(at(copy)).resolve(Vote.FILE);
     String text = Files.readString(file);
     Files.writeString(file, text.replaceAll("term=\\d+", "term=" + (vote.term() - 1)));
-    assertTrue(accepted(copy) != null);
+    assertTrue(startupError(copy) != null);
     Files.writeString(file, text.replace("votedFor=n1", "votedFor=n2"));
-    assertTrue(accepted(copy) != null);
+    assertTrue(startupError(copy) != null);
     Files.writeString(file, text);
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
   }
 
   /** The new members arrive with a snapshot, so no log entry has them. */
@@ -517,11 +517,11 @@ final class StartSweepTest {
     try (AtomicFileOutputStream out = new AtomicFileOutputStream(file.toFile())) {
       old.toBuilder().setIndex(whole.last() + 10).build().writeTo(out);
     }
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     flip(file, Files.size(file) / 2, 1);
-    assertTrue(accepted(copy) != null);
+    assertTrue(startupError(copy) != null);
     Files.write(file, old.toByteArray());
-    assertEquals(null, accepted(copy), "The members that were noted");
+    assertEquals(null, startupError(copy), "The members that were noted");
   }
 
   /** The snapshot had arrived in part, or was replacing older ones. */
@@ -537,20 +537,20 @@ final class StartSweepTest {
       Files.write(dir.resolve("snapshot.1_7"), new byte[100]);
     }
     List<Path> snapshots = files(sm);
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     assertFalse(Files.exists(arriving) || Files.exists(replaced));
     assertEquals(snapshots, files(sm));
   }
 
   @Test
-  void snapshotsThatWereMovedAwayForOneThatNeverCameAreUsed() throws IOException {
+  void oldSnapshotsAreRestoredIfTheirReplacementNeverArrived() throws IOException {
     Path copy = root.resolve("moved");
     copy(good, copy);
     forgetBoot(copy);
     Path sm = StartCheck.current(at(copy)).resolveSibling("sm");
     List<Path> snapshots = files(sm);
     Files.move(sm, sm.resolveSibling("sm.tmp20260102-030405_678"));
-    assertEquals(null, accepted(copy));
+    assertEquals(null, startupError(copy));
     assertEquals(snapshots, files(sm));
   }
 

@@ -83,7 +83,7 @@ final class PeerFuzzTest {
     AtomicReference<byte[]> answer = new AtomicReference<>(new byte[0]);
     try (PeerServer peer =
             new PeerServer("n1", PeerRpcTest.address(other), question -> raw(answer.get()));
-        PeerRpc rpc = PeerRpcTest.rpc(address, content());
+        PeerRpc rpc = PeerRpcTest.rpc(address, acceptingRatis());
         PeerLink link = new PeerLink("n1", address)) {
       peer.start();
       rpc.start();
@@ -145,7 +145,7 @@ final class PeerFuzzTest {
   }
 
   /** The answers of a fake Ratis server in term 1 that accepts every request. */
-  private Map<String, Object> content() {
+  private Map<String, Object> acceptingRatis() {
     RaftServer.Division division =
         PeerRpcTest.fake(
             RaftServer.Division.class,

@@ -65,7 +65,7 @@ final class PeerLinkTest {
   }
 
   @Test
-  void aQuestionIsAnswered() throws Exception {
+  void requestIsAnswered() throws Exception {
     try (PeerLink link = link()) {
       for (int i = 0; i < 3; i++) {
         assertArrayEquals(QUESTION.toByteArray(), link.call(PeerMessage.VOTE, QUESTION, PATIENCE));
@@ -74,7 +74,7 @@ final class PeerLinkTest {
   }
 
   @Test
-  void aMasterThatWasStartedAgainIsAskedOnANewConnection() throws Exception {
+  void restartedMasterIsReachedOnANewConnection() throws Exception {
     try (PeerLink link = link()) {
       byte[] first = link.call(PeerMessage.VOTE, QUESTION, PATIENCE);
       server.close();
@@ -84,7 +84,7 @@ final class PeerLinkTest {
   }
 
   @Test
-  void aRefusalSaysWhyAndIsNotAskedAgain() throws Exception {
+  void refusalHasAReasonAndIsNotRetried() throws Exception {
     AtomicInteger asked = new AtomicInteger();
     server.close();
     server =
@@ -144,7 +144,7 @@ final class PeerLinkTest {
   }
 
   @Test
-  void anotherVersionIsRefusedInWords() throws Exception {
+  void anotherVersionIsRefusedWithAClearError() throws Exception {
     server.close();
     try (ServerSocket later = new ServerSocket(port, 1, InetAddress.getLoopbackAddress());
         PeerLink link = link()) {
@@ -178,7 +178,7 @@ final class PeerLinkTest {
   }
 
   @Test
-  void strangersAndLengthsThatLieEndTheirConnectionOnly() throws Exception {
+  void garbageAndWrongLengthsCloseOnlyTheirConnection() throws Exception {
     byte[][] sent = {
       "GET / HTTP/1.1\r\n\r\n".getBytes(US_ASCII),
       {'A', 'S', 'H', 'R', 0, 1, 0x7F, -1, -1, -1, 1},
