@@ -36,8 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskSetTest {
   @Test
   @Timeout(60)
-  void diskThatHangsOnOpenDoesNotBlockOtherDisks(@TempDir Path dir)
-      throws IOException {
+  void diskThatHangsOnOpenDoesNotBlockOtherDisks(@TempDir Path dir) throws IOException {
     DiskDir good = new DiskDir(dir.resolve("good"), 0);
     DiskDir hangs = new DiskDir(dir.resolve("hangs"), 0);
     CountDownLatch hung = new CountDownLatch(1);

@@ -104,7 +104,8 @@ class MasterLinkTest {
     fixture.master.leader("127.0.0.1:1");
     ChunkServerConfig.Timing hourlyTiming =
         with(ChunkServerConfig.Timing.DEFAULT, "heartbeat", Duration.ofHours(1));
-    try (ChunkServer server = ChunkServer.start(with(fixture.config("s1", 1), "timing", hourlyTiming))) {
+    try (ChunkServer server =
+        ChunkServer.start(with(fixture.config("s1", 1), "timing", hourlyTiming))) {
       fixture.master.awaitRefusal();
       fixture.master.leader("");
       assertEquals(server.advertised(), fixture.master.heartbeat("s1").address());
@@ -173,7 +174,8 @@ class MasterLinkTest {
     try {
       ChunkServer server =
           fixture.start(
-              fixture.config("s1", 2), store -> first.getAndSet(false) ? hangingOnJoin(store, hung) : store);
+              fixture.config("s1", 2),
+              store -> first.getAndSet(false) ? hangingOnJoin(store, hung) : store);
       long beat = fixture.master.heartbeat("s1").beat();
       fixture.master.heartbeat("s1", h -> h.beat() > beat && h.disks().size() == 2);
       put(server, 0, new BlockKey(1, 1, 0));
@@ -317,7 +319,9 @@ class MasterLinkTest {
     assertEquals("", fixture.master.result(task).outcome());
     assertDeleted(server, disk, new BlockKey(1, 1, 0));
     fixture.client.call(
-        server, new ChunkRequest.StatBlock(new BlockKey(2, 1, 0), disk, fixture.master.readAll()), null);
+        server,
+        new ChunkRequest.StatBlock(new BlockKey(2, 1, 0), disk, fixture.master.readAll()),
+        null);
   }
 
   @Test
@@ -372,7 +376,8 @@ class MasterLinkTest {
     }
     damage(fixture.disk("s1", 0), server, disk, new BlockKey(3, 1, 0));
     damage(fixture.disk("s1", 0), server, disk, new BlockKey(6, 1, 0));
-    fixture.master.order("s1", new Task.Verify(fixture.master.taskId(), disk, List.of(new BlockKey(3, 1, 0))));
+    fixture.master.order(
+        "s1", new Task.Verify(fixture.master.taskId(), disk, List.of(new BlockKey(3, 1, 0))));
     assertEquals(disk, fixture.master.bad(new BlockKey(6, 1, 0)).disk());
   }
 
@@ -416,7 +421,9 @@ class MasterLinkTest {
             AshlarException.class,
             () ->
                 fixture.client.call(
-                    server, new ChunkRequest.StatBlock(block, disk, fixture.master.readAll()), null));
+                    server,
+                    new ChunkRequest.StatBlock(block, disk, fixture.master.readAll()),
+                    null));
     assertEquals(ErrorCode.VERSION_GONE, e.code());
   }
 
@@ -424,7 +431,9 @@ class MasterLinkTest {
   private void damage(Path directory, ChunkServer server, long disk, BlockKey block)
       throws IOException {
     Damage.flipBit(
-        directory, fixture.client.read(server, disk, block, fixture.master.readAll(), 0, SLICE), 100);
+        directory,
+        fixture.client.read(server, disk, block, fixture.master.readAll(), 0, SLICE),
+        100);
   }
 
   private static void delete(Path directory) throws IOException {

@@ -59,7 +59,8 @@ class SharedDataGuardTest {
   }
 
   private Opened create(String name) {
-    return StateFixture.opened(fixture.ask(new Command.Create(home, name, 0644, 1000, 1000, true, "")));
+    return StateFixture.opened(
+        fixture.ask(new Command.Create(home, name, 0644, 1000, 1000, true, "")));
   }
 
   private void write(Opened target) {

@@ -152,7 +152,8 @@ class CorruptionTest {
           harmed.removeAll(intact(state, what));
           assertTrue(harmed.size() <= 3, () -> what + " index: lost " + harmed);
           assertTrue(disk.content(name).length >= content.length, () -> what + " was cut");
-          writer.write(Bytes.write(new BlockKey(100, 1, 0), 1, 0, 0, 0, new byte[9]), more.rewind());
+          writer.write(
+              Bytes.write(new BlockKey(100, 1, 0), 1, 0, 0, 0, new byte[9]), more.rewind());
           writer.sync(); // the store still accepts writes
           index.rollback();
         }

@@ -141,7 +141,8 @@ final class CrashCheck {
   }
 
   /** Starts a write with an epoch older than a stored block's. Null if no block qualifies. */
-  private @Nullable CompletableFuture<?> staleEpochWrite(CrashLife life, Map<BlockKey, Integer> found) {
+  private @Nullable CompletableFuture<?> staleEpochWrite(
+      CrashLife life, Map<BlockKey, Integer> found) {
     for (Map.Entry<BlockKey, Allowed> e : allowed.entrySet()) {
       CrashModel.Content c = e.getValue().required();
       if (c != null && c.epoch() > 1 && found.containsKey(e.getKey())) {

@@ -162,7 +162,8 @@ final class Workload {
     int bytes = Math.min(w.whole.length - w.done, (1 + random.nextInt(3)) * SLICE);
     byte[] part = Arrays.copyOfRange(w.whole, w.done, w.done + bytes);
     try {
-      storeWriter.write(Bytes.write(key, w.epoch, w.base, w.keep, w.done, part), Bytes.direct(part));
+      storeWriter.write(
+          Bytes.write(key, w.epoch, w.base, w.keep, w.done, part), Bytes.direct(part));
       w.done += bytes;
     } catch (AshlarException e) {
       abandon(key, e);

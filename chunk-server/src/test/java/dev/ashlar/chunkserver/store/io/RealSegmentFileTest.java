@@ -226,7 +226,10 @@ class RealSegmentFileTest {
       for (SegmentFile file : files) {
         assertArrayEquals(bytes, read(file, bytes.length));
       }
-      assertEquals(RealDiskIo.OPEN_READERS + 2, openSegmentNames().size(), "What is sent from is open twice");
+      assertEquals(
+          RealDiskIo.OPEN_READERS + 2,
+          openSegmentNames().size(),
+          "What is sent from is open twice");
     }
     assertTrue(sending.isOpen(), "A reply that is being sent needs its file");
     files.getFirst().release();

@@ -94,7 +94,8 @@ class RpcClientFaultTest {
 
   @Test
   void serverThatDiesLeavesSentRequestsUnknownAndUnsentOnesUndone() throws Exception {
-    try (RpcClient client = clientWithLimits(3, 100, Duration.ofSeconds(3), Duration.ofSeconds(10))) {
+    try (RpcClient client =
+        clientWithLimits(3, 100, Duration.ofSeconds(3), Duration.ofSeconds(10))) {
       EchoServer server = EchoServer.start();
       List<CompletableFuture<RpcReply>> answers = new ArrayList<>();
       for (int i = 0; i < 8; i++) {
@@ -118,7 +119,8 @@ class RpcClientFaultTest {
 
   @Test
   void requestsThatExpireBeforeSendingAreUnavailable() throws Exception {
-    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client =
+            clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> sent =
           client.send(server.address(), new MasterRequest.GetAttr(1), null, LONG);
@@ -138,7 +140,8 @@ class RpcClientFaultTest {
 
   @Test
   void cancelledRequestsMakeRoomForQueuedOnes() throws Exception {
-    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client =
+            clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> first =
           client.send(server.address(), new MasterRequest.GetAttr(1), null, Duration.ofMillis(100));
@@ -195,7 +198,8 @@ class RpcClientFaultTest {
 
   @Test
   void queuedBytesAreBounded() throws Exception {
-    try (RpcClient client = clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
+    try (RpcClient client =
+            clientWithLimits(1, 100, Duration.ofSeconds(3), Duration.ofSeconds(10));
         EchoServer server = EchoServer.start()) {
       CompletableFuture<RpcReply> sent =
           client.send(server.address(), new MasterRequest.GetAttr(0), null, LONG);
@@ -223,7 +227,8 @@ class RpcClientFaultTest {
   @Test
   void serverThatNeverGreetsIsUnavailableAndOnlyTheFirstRequestWaits() throws Exception {
     try (ServerSocket socket = listen();
-        RpcClient client = clientWithLimits(10, 100, Duration.ofMillis(100), Duration.ofSeconds(10))) {
+        RpcClient client =
+            clientWithLimits(10, 100, Duration.ofMillis(100), Duration.ofSeconds(10))) {
       assertEquals(
           ErrorCode.UNAVAILABLE,
           RpcTest.code(client.send(address(socket), new MasterRequest.StatFs(), null, LONG)));
@@ -249,7 +254,8 @@ class RpcClientFaultTest {
   @Test
   void silenceThatIsLongerThanEveryRequestIsNoticed() throws Exception {
     try (ServerSocket socket = listen();
-        RpcClient client = clientWithLimits(10, 100, Duration.ofSeconds(5), Duration.ofMillis(300))) {
+        RpcClient client =
+            clientWithLimits(10, 100, Duration.ofSeconds(5), Duration.ofMillis(300))) {
       CompletableFuture<RpcReply> first = ask(client, socket);
       try (RawPeer peer = new RawPeer(socket.accept())) {
         peer.greeting();

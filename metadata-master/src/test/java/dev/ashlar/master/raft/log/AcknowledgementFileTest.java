@@ -12,7 +12,8 @@ class AcknowledgementFileTest {
   @Test
   void closingOnAnInterruptedThreadUnlocksTheDirectory(@TempDir Path dir) throws IOException {
     for (int attempt = 0; attempt < 20; attempt++) {
-      AcknowledgementFile acknowledgements = assertDoesNotThrow(() -> AcknowledgementFile.open(dir));
+      AcknowledgementFile acknowledgements =
+          assertDoesNotThrow(() -> AcknowledgementFile.open(dir));
       acknowledgements.begin("m1", -1, dir.resolve("current"), _ -> {});
       Thread.currentThread().interrupt();
       acknowledgements.close();
