@@ -158,7 +158,7 @@ final class ReleasedClientTest {
       Shell.Result old = java(released, MAIN, command.replace("NAME", "old").split(" ", -1));
       CommandRun present =
           CommandRun.of(Map.of(), new byte[0], command.replace("NAME", "new").split(" ", -1));
-      int exit = Character.getNumericValue(line.charAt(0));
+      int exit = Integer.parseInt(line.substring(0, 1));
       assertEquals(exit, old.exit(), line + ": " + old);
       assertEquals(exit, present.exit(), line + ": " + present.text());
       assertEquals(line.endsWith("--json"), JSON_FIELD.matcher(old.out()).find(), line);
