@@ -72,8 +72,8 @@ public final class RmCommand extends FileCommand {
   }
 
   /**
-   * Removes trees bottom-up. One thread walks, and the tasks unlink. A directory's state is the
-   * number of failures before it was entered.
+   * Removes trees bottom-up. One thread walks, and parallel tasks unlink. The visitor's state for a
+   * directory is the failure count at the time it was entered.
    */
   record Removal(RemoteFiles files, Tasks tasks, Progress progress)
       implements TreeWalk.Visitor<Long> {

@@ -1,8 +1,8 @@
 package dev.ashlar.erasure;
 
 /**
- * Plain loops over arrays, which C2 vectorizes. They serve every matrix and compile within tens of
- * milliseconds, so all work starts here.
+ * Plain array loops that the C2 JIT compiler vectorizes. They handle any matrix and compile within
+ * tens of milliseconds, so {@link TieredKernel} uses them until a vector kernel is ready.
  */
 final class ArrayKernel implements Kernel {
   @Override

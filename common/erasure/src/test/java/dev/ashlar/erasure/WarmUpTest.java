@@ -54,7 +54,7 @@ class WarmUpTest {
   }
 
   @Test
-  void switchesWhenReady() {
+  void switchesToTheVectorKernelOnceItIsCompiled() {
     ErasureCode code = code(true);
     code.warmUp();
     code.encode(heap(2, 100), heap(1, 100), 100);
@@ -67,7 +67,7 @@ class WarmUpTest {
   }
 
   @Test
-  void rejectedCodeIsNeitherUsedNorTriedAgain() {
+  void rejectedKernelIsNeitherUsedNorTriedAgain() {
     ErasureCode code = code(false);
     code.warmUp();
     background.removeFirst().run();
@@ -78,7 +78,7 @@ class WarmUpTest {
   }
 
   @Test
-  void asksOnlyAfterMuchWorkOrOnDemand() {
+  void compilesOnlyAfterTheByteThresholdOrOnWarmUp() {
     ErasureCode code = code(true);
     int length = 1 << 20;
     MemorySegment[] data = heap(2, length);
@@ -94,12 +94,12 @@ class WarmUpTest {
   }
 
   @Test
-  void aPassThatComputesWrongBytesIsRejected() {
+  void aTransformThatComputesWrongBytesIsRejected() {
     assertFalse(SpeedTest.accepts(PRODUCT, vector.compile(PRODUCT), SpeedTest.LIMIT_NANOS));
   }
 
   @Test
-  void aPassThatStaysSlowIsRejected() {
+  void aTransformThatStaysSlowIsRejected() {
     Transform correct = Kernels.scalar().compile(PRODUCT);
     Transform slow =
         (sources, targets, length) -> {
@@ -132,7 +132,7 @@ class WarmUpTest {
   }
 
   @Test
-  void plansAreBounded() {
+  void planCacheIsBounded() {
     PlanCache cache = new PlanCache();
     Matrix generator = Matrix.reedSolomon(1, 0);
     for (int i = 0; i < 2 * PlanCache.CAPACITY; i++) {

@@ -28,12 +28,12 @@ record Inodes(long root, PosixFileSystem posix, Duration nameTtl, LastAttributes
     return inode == root ? FuseFileSystem.ROOT : inode;
   }
 
-  /** Attributes without a name. */
+  /** Describes an inode for a reply that lets the kernel cache its attributes but no name. */
   NodeInfo describe(Attr attr) throws AshlarException {
     return describe(attr, Duration.ZERO, TTL);
   }
 
-  /** Attributes with the name that led to them. */
+  /** Like {@link #describe(Attr)}, but also lets the kernel cache its name for {@code nameTtl}. */
   NodeInfo describeEntry(Attr attr) throws AshlarException {
     return describe(attr, nameTtl, TTL);
   }

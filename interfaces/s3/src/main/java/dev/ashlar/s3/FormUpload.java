@@ -86,7 +86,7 @@ final class FormUpload {
     }
   }
 
-  /** Stops at the content of the file. */
+  /** Reads the form's fields up to the file, leaving the reader at the file's content. */
   private static Map<String, String> readFields(FormReader reader, String bucket)
       throws IOException {
     Map<String, String> form = new HashMap<>();
@@ -108,7 +108,7 @@ final class FormUpload {
         "The form needs the field 'key', and after it the field 'file'");
   }
 
-  /** The form is not yet authenticated, so the result must not be much larger than it. */
+  /** Substitutes the file name. Lengths are capped because the form is not yet authenticated. */
   private static String expand(String key, String path) throws S3Exception {
     String name = path.substring(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1);
     if (Math.max(key.length(), name.length()) > ObjectRequest.MAX_KEY_BYTES) {

@@ -123,7 +123,7 @@ public final class JournalGate {
     };
   }
 
-  /** What to do if a journal is stuck. A damaged file must stay listable and removable. */
+  /** Lookups and listings ignore a stuck journal, so a damaged file can be listed and removed. */
   private static OnStuck onStuck(Message request) {
     return switch (request) {
       case MasterRequest.Resolve _,

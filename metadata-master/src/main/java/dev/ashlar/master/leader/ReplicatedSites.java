@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps disk sites in the replicated state, from feature level 2 on. */
+/** Stores the disk last seen at each server path in the replicated state, from feature level 2. */
 record ReplicatedSites(Metadata metadata, Consumer<LogCommand> proposer)
     implements DiskAdmission.SiteStore {
   @Override

@@ -66,7 +66,7 @@ class JobBoardTest {
   }
 
   @Test
-  void failuresOfASilentWorkerGiveWayToItsAbsence() {
+  void silentWorkerIsReportedAsDownInsteadOfFailing() {
     board.expectWorkers();
     checkIn("m2", failing("backup"));
     assertEquals(List.of("JOB_FAILING"), codes());

@@ -84,7 +84,7 @@ class PermissionsTest {
   }
 
   @Test
-  void uploadsStayClosedBelowAVeryLongPath() {
+  void s3UploadsDirectoryStaysInaccessibleBelowAVeryLongPath() {
     long root = app;
     for (int i = 0; i < 10; i++) {
       root = w.mkdir(root, "d".repeat(250));
@@ -196,7 +196,7 @@ class PermissionsTest {
   }
 
   @Test
-  void pathLimitShowsOnlyTheWayToTheSubtree() {
+  void pathLimitExposesOnlyTheSubtreeAndItsAncestors() {
     assertEquals(List.of("srv"), list(APP, Attr.ROOT));
     assertEquals(List.of("app"), list(APP, srv));
     ok(APP, new Command.Symlink(app, "out", "../app2/secret", 0, 0));
@@ -300,7 +300,7 @@ class PermissionsTest {
     }
   }
 
-  /** Returns the chunk that has the copy. */
+  /** Asks to relocate a chunk's data, and returns the id of the destination chunk. */
   private long relocate(Caller caller, long chunk) {
     MasterReply.Opened scratch = stage(caller);
     ChunkPlace copy = scratch.chunks().getFirst();
@@ -415,7 +415,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aclsAndSupplementaryGroupsDecideAccessAlsoOnTheWayToAFile() {
+  void aclsAndSupplementaryGroupsAlsoApplyToAncestorDirectories() {
     Caller carol = new Caller("carol", 1003, 103, "/", "", List.of(new Caller.Group(7)));
     ok(carol, new Command.OpenSession("host"));
     assertFalse(may(ALICE, secret, 4));
@@ -575,7 +575,7 @@ class PermissionsTest {
   }
 
   @Test
-  void clusterDirectoriesAreClosedRegardlessOfTheirModes() {
+  void clusterDirectoriesDenyLimitedCallersRegardlessOfMode() {
     long csi = mkdir(ROOT, Attr.ROOT, ".csi", 0777);
     long claim = mkdir(ROOT, csi, "claim", 0777);
     long uploads = mkdir(ROOT, app, ".s3-uploads", 0777);
@@ -635,13 +635,13 @@ class PermissionsTest {
   }
 
   @Test
-  void aDelegationIsRecalledBeforeItsPermissionsDecide() {
+  void aDelegationIsRecalledBeforePermissionsAreChecked() {
     long root = delegate(tmp, 0700).directory().inode();
     assertEquals(Delegations.RECALLED, send(BOB, new Command.Mknod(root, "f", 0644, 0, 0, "")));
   }
 
   @Test
-  void aPackWaitsForARecall() {
+  void packCommitIntoADelegatedDirectoryWaitsForTheRecall() {
     long root = delegate(app, 0755).directory().inode();
     Command.PackedFile file =
         new Command.PackedFile(new Command.Link(root, "f", true), 0644, 0, 0, "", 0, 0, 0);

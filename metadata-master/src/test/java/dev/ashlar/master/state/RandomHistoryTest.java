@@ -33,7 +33,7 @@ final class RandomHistoryTest {
   @Tag("slow")
   @ParameterizedTest
   @ValueSource(longs = {100, 101, 102, 103, 104, 105, 106, 107, 108, 109})
-  void agreesWithTheModelForLong(long seed) {
+  void agreesWithTheModelOverLongHistories(long seed) {
     run(seed, 20_000, seed % 2 == 0 ? FeatureLevel.LATEST : FeatureLevel.INITIAL);
   }
 

@@ -23,13 +23,13 @@ final class StateFuzzTest {
   private final RandomRecords records = new RandomRecords(fuzz.seed());
 
   @Test
-  void changedRowsAndCommands() {
+  void mutatedRowsAndCommandsAreParsedOrRejected() {
     rounds(400);
   }
 
   @Test
   @Tag("slow")
-  void manyChangedRowsAndCommands() {
+  void manyMutatedRowsAndCommandsAreParsedOrRejected() {
     rounds(5_000 * Integer.getInteger("ashlar.rounds", 10));
   }
 

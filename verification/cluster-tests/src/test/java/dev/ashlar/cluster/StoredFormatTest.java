@@ -132,7 +132,7 @@ final class StoredFormatTest {
   }
 
   @Test
-  void level4DeletesTheLastObjectBelowAPrefixBesideAClientLease() throws Exception {
+  void level4DeletesTheLastObjectBelowAPrefixWhileAClientLeaseIsOpen() throws Exception {
     unpack("level-4-s3", true);
     try (InProcessCluster cluster = storedCluster();
         AshlarFileSystem fs = cluster.connect()) {

@@ -4,8 +4,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Linearizable queries that accept the last commit of some files, so that their journals can stay
- * open.
+ * Linearizable queries that may show some files as of their last commit, without journaled writes.
+ * The master therefore need not fold the journals of those files before it replies.
  */
 @NullMarked
 public sealed interface CommittedRequest extends MasterRequest.Journal {

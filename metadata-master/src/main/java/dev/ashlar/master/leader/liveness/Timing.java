@@ -15,7 +15,7 @@ import java.time.Duration;
  * @param keyAge the age at which the signing key is rotated
  * @param rebuildBytesPerSecond the limit on rebuild writes per chunk server, 0 for no limit
  * @param maxLock the longest term of a snapshot lock
- * @param maxLimitedLock the same for credentials with a path or volume
+ * @param maxLimitedLock the same for credentials limited to a path or volume
  */
 public record Timing(
     Duration suspectAfter,

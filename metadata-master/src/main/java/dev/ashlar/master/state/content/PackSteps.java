@@ -22,8 +22,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commits the files of a pack in order. Each walks the tree, so those beyond the budget follow
- * later.
+ * Commits the files of a pack in order. Each commit walks the directory tree, so once the work
+ * budget of this log entry is spent, a {@link Continuation} commits the rest in later entries.
  */
 record PackSteps(Changes c, DirectoryEntries names, long client) {
   /** A long error message keeps this many characters at each end. */
@@ -34,7 +34,7 @@ record PackSteps(Changes c, DirectoryEntries names, long client) {
     @Nullable Attr apply(File file);
   }
 
-  /** Returns the reply, or null if a continuation has the rest. */
+  /** Returns the reply, or null if files remain for a later log entry. */
   @Nullable MasterReply run(Continuation.CommitPack pack, FileCommit commit) {
     boolean stepwise = c.level() >= FeatureLevel.READ_BUDGET;
     List<PackedOutcome> outcomes = new ArrayList<>(pack.done().outcomes());

@@ -8,8 +8,8 @@ import dev.ashlar.master.state.table.Tables;
 import java.util.List;
 
 /**
- * A hidden file that keeps the new chunks of a continuation alive until extents refer to them. It
- * counts as deleted from the start, so it is purged once no continuation reads it.
+ * A hidden file that keeps new chunks alive until extents refer to them, for a command that spans
+ * several log entries. It is created as deleted, so it is purged once no such command uses it.
  */
 public final class ChunkHolder {
   /** The only version of a holder. */
@@ -24,7 +24,7 @@ public final class ChunkHolder {
     return inode;
   }
 
-  /** Where the chunk of a slot starts in a holder. */
+  /** The file offset of a chunk in a holder. The slot is the chunk's index in its command. */
   public static long offset(int slot) {
     return slot * ExtentView.MAX_EXTENT_BYTES;
   }

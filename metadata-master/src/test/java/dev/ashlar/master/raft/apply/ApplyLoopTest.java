@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 final class ApplyLoopTest {
   private static final int ENTRIES = 200;
 
-  /** After a start the log is read much faster than it is applied. */
+  /** At startup, the Raft library reads the log much faster than its entries are applied. */
   @Test
   @Timeout(60)
   void queueIsBoundedByBytes() throws Exception {
