@@ -18,8 +18,8 @@ import java.util.TreeSet;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The content of the {@link RecoveryNotes}: the notes read from the disks, merged with all later
- * events. For one thread at a time.
+ * Tracks what a restored backup would lack: later revocations, S3 key removals and changed inodes.
+ * Merges the {@link RecoveryNotes} read from the disks with newer events. Not thread-safe.
  */
 @NullMarked
 final class NoteKeeper {

@@ -34,9 +34,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the {@link RecoveryNotes} on a few disks during one term, and applies them to restored
- * metadata. It reads a disk's notes before it replaces them, and replaces none while the cluster is
- * read-only. Thread-safe.
+ * Stores {@link RecoveryNotes} (events that a metadata backup lacks, such as revocations) on a few
+ * disks, and applies them after a restore. It reads a disk's notes before it replaces them, and
+ * replaces none while the cluster is read-only. One instance per leader term; thread-safe.
  */
 @NullMarked
 public final class RecoveryNotesService {

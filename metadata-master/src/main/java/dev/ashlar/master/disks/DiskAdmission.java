@@ -29,8 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether a chunk server may format a blank path. A path where no disk was known is always
- * approved. Otherwise the first matching rule applies:
+ * Decides whether a chunk server may format a blank disk path, or must wait ("held") because the
+ * old disk may return. A path where no disk was known is always approved. Otherwise the first
+ * matching rule applies:
  *
  * <ol>
  *   <li>Its file system is no longer mounted: held until one is.
@@ -46,7 +47,7 @@ import org.slf4j.LoggerFactory;
 public final class DiskAdmission {
   private static final Logger LOG = LoggerFactory.getLogger(DiskAdmission.class);
 
-  /** The replicated copy of the sites. */
+  /** The replicated record of the disk last seen at each path. */
   public interface SiteStore {
     @Nullable DiskSite get(String server, String path);
 
@@ -106,7 +107,7 @@ public final class DiskAdmission {
     return h.withDisks(disks);
   }
 
-  /** Takes a heartbeat that was found current, and returns the paths that must stay blank. */
+  /** Reviews a heartbeat that is not stale, and returns the paths that must stay blank. */
   public synchronized List<DiskHold> review(Heartbeat h, Topology topology) {
     h.disks().forEach(disk -> observe(h.server(), disk));
     if (h.blank().isEmpty()) {

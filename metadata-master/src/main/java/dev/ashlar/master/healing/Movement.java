@@ -3,7 +3,7 @@ package dev.ashlar.master.healing;
 import java.util.Map;
 
 /**
- * The state of the moves that no failure forces.
+ * The progress of block moves for drains and rebalancing, as opposed to rebuilds after a failure.
  *
  * @param unevenBlocks blocks known to need a move for a better spread
  * @param unevenWithoutSpace groups that stay uneven for lack of free space

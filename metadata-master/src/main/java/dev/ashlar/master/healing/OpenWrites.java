@@ -9,8 +9,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The disks that writers were given for chunks that they have not committed yet. Loaded on first
- * use.
+ * Tells whether a disk may hold uncommitted chunks or a journal of a placement group, so that a
+ * move off that disk can wait for the writer. Loaded on first use.
  */
 final class OpenWrites {
   private record Target(long group, long disk) {}

@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Finds the directories and volumes with an unfinished receive that no process is working on. */
+/** Warns of directories and volumes whose incoming snapshot transfer was abandoned halfway. */
 @NullMarked
 public final class AbandonedReceives {
   private static final String CODE = "RECEIVE_ABANDONED";

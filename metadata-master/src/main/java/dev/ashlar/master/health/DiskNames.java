@@ -4,7 +4,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.DiskName;
 
-/** Names registered disks as {@link DiskName} does. */
+/** Formats a disk's id, server and path for messages to the operator. */
 public final class DiskNames {
   private DiskNames() {}
 

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The leader's view of all jobs during one term: its own duties, and what maintenance processes and
- * gateways report. It also divides the work among the maintenance processes. Thread-safe.
+ * Tracks the status of background jobs during one term, on the leader, the maintenance processes
+ * and the gateways. It also divides the work among the maintenance processes. Thread-safe.
  */
 @NullMarked
 public final class JobBoard {

@@ -20,8 +20,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The leader's part of snapshot locks: it limits their terms, feeds the {@link LockClock} while
- * there are any, and ends them. Only the duty thread may call {@link #run}.
+ * Enforces the maximum duration of snapshot locks, advances the replicated {@link LockClock} while
+ * any exist, and ends expired ones. Only the leader's duty thread may call {@link #run}.
  */
 @NullMarked
 public final class LockService {

@@ -30,8 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps metadata that is older than the disks from harming their data. Disks store a stamp of the
- * history and report it with their highest chunk id, before they are used. Thread-safe.
+ * Detects metadata that was rolled back to an older state, and keeps it from destroying newer data.
+ * Each disk stores the latest point of the metadata's history that it has seen (a stamp), and
+ * reports it with its highest chunk id before it is used. Thread-safe.
  *
  * <pre>
  * normal    -> held       a disk has seen more than this metadata, or a backup was restored

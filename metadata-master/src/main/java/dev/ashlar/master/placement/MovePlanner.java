@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Plans one round of the moves that no failure forces: off draining disks, toward the most even
- * spread, and toward even disk usage. The result depends only on the present state, so a new leader
- * continues where its predecessor stopped.
+ * Plans one round of block moves: off draining disks, toward the most even spread over failure
+ * domains, and toward even disk usage. The result depends only on the present state, so a new
+ * leader continues where its predecessor stopped.
  */
 public final class MovePlanner {
   /** Slots that a disk receives at a time from drains and for a better spread. */

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.ToIntFunction;
 
-/** Chooses the {@link NarrowPolicy} that keeps a cluster writable while disks are absent. */
+/** Chooses a code with fewer blocks ({@link NarrowPolicy}) to write while disks are absent. */
 public final class Narrowing {
   private Narrowing() {}
 

@@ -23,7 +23,7 @@ import java.util.Map;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Answers one {@link TreeRequest.FindClones} from the references of the file's chunks. */
+/** Finds files that share chunks with a file in a snapshot: {@link TreeRequest.FindClones}. */
 @NullMarked
 final class CloneSearch {
   /** The most references read for one extent. A page also ends once it has read this many. */

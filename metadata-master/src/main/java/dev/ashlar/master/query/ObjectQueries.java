@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Answers an {@link ObjectRequest} over one read transaction. Errors are refusals. */
+/** Answers S3 gateways' queries about objects and access keys over one read transaction. */
 @NullMarked
 public record ObjectQueries(Tables t) {
   private static final int MAX_XATTRS = 8;
@@ -31,7 +31,7 @@ public record ObjectQueries(Tables t) {
     };
   }
 
-  /** Leaves the extents to the caller. */
+  /** Looks up an object. The reply has no extents: the caller adds them. */
   public ObjectReply.Found find(ObjectRequest.Find m) {
     long bucket = KeyPath.bucket(t, m, _ -> {});
     if (bucket == 0) {

@@ -22,10 +22,9 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last part of a {@link ScanContent}: the extents that only snapshots have, each under the
- * newest one. It passes over the changed inodes twice, for the last extents of deleted files and
- * for retired extents. The slot of the cursor's inode is the number of the pass, and its offset is
- * the end of an extent.
+ * Lists the extents that only snapshots still have, each under the newest such snapshot, as the
+ * last part of a {@link ScanContent}. Pass 1 covers deleted files, pass 2 overwritten extents. In
+ * the cursor, the inode's snapshot slot holds the pass, and the offset is the end of an extent.
  */
 @NullMarked
 final class SnapshotScan {

@@ -21,7 +21,7 @@ import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Answers one {@link TreeRequest.Compare} from the rows that changed between two states. */
+/** Lists the differences between two snapshots of a tree, or a snapshot and the live tree. */
 @NullMarked
 final class TreeComparison {
   private final Tables t;

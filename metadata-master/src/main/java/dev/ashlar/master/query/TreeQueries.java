@@ -37,7 +37,7 @@ import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Answers {@link TreeRequest}s over one read transaction. Errors are {@link Refusal}s. */
+/** Answers queries about snapshots, schedules, quotas and usage over one read transaction. */
 @NullMarked
 public final class TreeQueries {
   /** A page ends once its paths are this long. */

@@ -33,7 +33,7 @@ import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
 
-/** The checks and audit records around a master's requests. Those without an identity pass. */
+/** Authorizes and audits requests to a master. Without TLS credentials, all requests pass. */
 final class Authorizer {
   private final AuditLog audit = new AuditLog(RealWorld.INSTANCE::nanoTime);
 

@@ -32,9 +32,9 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps clients without limits from the metadata backups on the disks, which hold the secrets of S3
- * keys. To them, {@link PrivateFiles} do not exist. Limited clients reach only files with a name
- * and their own. Errors are {@link Refusal}s.
+ * Hides the metadata backups on the disks ({@link PrivateFiles}), which hold S3 secrets, from
+ * ordinary clients. Clients limited to a uid, path or volume need no such guard: they reach only
+ * named files and their own. Errors are {@link Refusal}s.
  */
 @NullMarked
 record BackupGuard(Metadata metadata, PeerIdentity peer) {

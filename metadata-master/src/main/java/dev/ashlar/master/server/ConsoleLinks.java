@@ -3,7 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import org.jspecify.annotations.NullMarked;
 
-/** The web console in a master's process, for answers to {@code ashlar console}. */
+/** Supplies the URL of this master's web console to {@code ashlar console}. */
 @NullMarked
 @FunctionalInterface
 public interface ConsoleLinks {

@@ -34,8 +34,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers a query after the read barrier, once the changes that it would show are committed. It
- * also unwraps a {@link NodeRequest.Query} and completes its reply.
+ * Answers a query once the journaled and delegated changes that it would show are committed. For a
+ * caching client's {@link NodeRequest.Query}, it also revalidates the cached directory entries.
  *
  * @param restricted the sender, if it has a uid, path or volume
  */

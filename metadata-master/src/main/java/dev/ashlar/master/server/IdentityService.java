@@ -9,8 +9,8 @@ import dev.ashlar.protocol.message.MasterRequest.Introduce;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers other masters' requests for this master's identity and for the incarnations that it has
- * recorded. Thread-safe.
+ * Tells a starting master who this master is, and which incarnation (the random id of a master's
+ * directory) it has recorded for the caller. See {@link ClusterBootstrap}. Thread-safe.
  */
 final class IdentityService {
   private final String restoredFrom;

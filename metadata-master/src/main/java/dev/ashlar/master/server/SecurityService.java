@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Answers {@link SecurityRequest}s on the leader. */
+/** Answers requests to revoke credentials, rotate signing keys and check access. */
 record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials credentials) {
   /** A revocation cannot be undone, so a caller's wrong clock must not block a name for long. */
   private static final long MAX_CLOCK_LEAD_MS = TimeUnit.HOURS.toMillis(1);

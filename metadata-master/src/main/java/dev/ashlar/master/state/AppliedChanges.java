@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Remembers recent effects of the log on one master, for use when it leads. Followers do so too,
- * which bridges a failover. Nothing here affects the replicated state. Thread-safe.
+ * Records recently changed inodes, for the report after a restore, and jumps of the log's clock.
+ * Followers record them too, for use after a failover. Not replicated. Thread-safe.
  */
 @NullMarked
 public final class AppliedChanges {

@@ -25,9 +25,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The {@link Footprint} of each command. The switch has no default and names no family of commands,
- * so a new command does not compile until it is declared here. The same holds for its permission,
- * in {@link dev.ashlar.master.state.access.CommandGuard}.
+ * Declares what each command touches ({@link Footprint}). The switch has no default and names no
+ * family of commands, so a new command does not compile until it is declared here. The same holds
+ * for its permission, in {@link dev.ashlar.master.state.access.CommandGuard}.
  */
 @NullMarked
 @SuppressWarnings("UnnecessaryLambda") // the constants name the answers

@@ -22,7 +22,7 @@ import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and recomputes the {@link DigestRow} of a placement group. */
+/** Reads and recomputes a group's {@link DigestRow}, the checksums of its block lists. */
 @NullMarked
 public final class GroupDigests {
   private GroupDigests() {}

@@ -2,7 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.message.Tag;
 
-/** The leader's commands on the {@link HistoryTable}. */
+/** The leader's commands that make a metadata rollback detectable, and recover from one. */
 public sealed interface HistoryCommand extends LogCommand.History {
   /**
    * Marks a point in the history that disks can remember.

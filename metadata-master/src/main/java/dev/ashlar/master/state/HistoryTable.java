@@ -10,7 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.Optional;
 
-/** Records the history that led to this metadata, to tell whether a disk has seen a later one. */
+/** Counts each leader's checkpoints. A disk that has seen a later one reveals a rollback. */
 public final class HistoryTable {
   /** Ids skipped on acceptance, because absent disks and running clients may hold unknown ones. */
   private static final long ID_GAP = 1L << 36;

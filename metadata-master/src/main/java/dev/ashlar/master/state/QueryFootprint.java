@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * What a query reads. The switch has no default, so a new query about files does not compile until
- * it is declared here.
+ * Declares what a query reads, for delegation recalls and access checks. The switch has no default,
+ * so a new query about files does not compile until it is declared here.
  *
  * @param delegations names the inodes whose delegations must be recalled first
  */

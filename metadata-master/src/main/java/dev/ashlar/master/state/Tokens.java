@@ -2,7 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.BlockToken;
 
-/** Signs tokens with the cluster's newest key and an expiry of the leader's choice. */
+/** Issues the signed, expiring tokens that let a client read or write a chunk's blocks. */
 @FunctionalInterface
 public interface Tokens {
   /**

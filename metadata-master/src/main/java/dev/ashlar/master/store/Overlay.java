@@ -8,8 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Immutable changes on top of other rows. It shows the same result whether or not those rows
- * include the changes already.
+ * An immutable set of buffered puts and deletes, laid over the stored rows. Reads give the same
+ * result whether or not those rows already include the changes.
  *
  * @param puts rows that were added or replaced
  * @param hidden ranges of deleted rows below, from the first deleted key to the next remaining one.

@@ -13,8 +13,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks only the pages of a store that LMDB needs for one key, with an {@link LmdbFile}. One
- * thread.
+ * Checks the B-tree pages on the path to one key for damage before LMDB reads them, while the
+ * {@link StoreVerifier} has not yet covered the whole file. Not thread-safe.
  *
  * <p>A damaged separator may send a search to the wrong page, so the neighbours of each page are
  * checked too. They are also the pages that a scan or a deletion touches next.

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Recomputes the digests of each placement group from its chunk rows: after the upgrade to level 3,
- * and then once a week, so that an error in them does not persist. Progress and age are replicated,
- * so a failover neither repeats nor postpones the work. Runs on the duty thread.
+ * Recomputes each placement group's digests (checksums of its block lists) from its chunk rows:
+ * after the upgrade to level 3, then weekly, so that an error does not persist. Progress and age
+ * are replicated, so a failover neither repeats nor postpones the work. Runs on the duty thread.
  */
 @NullMarked
 public final class DigestAudit {

@@ -13,7 +13,7 @@ import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
 import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.PosixCommand;
 
-/** Fills in the placement groups of extent commands before they are proposed. */
+/** Adds the leader's choice of placement groups to commands that allocate new chunks. */
 public final class ExtentAllocations {
   private ExtentAllocations() {}
 

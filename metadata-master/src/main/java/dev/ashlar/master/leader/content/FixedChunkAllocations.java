@@ -18,8 +18,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fills in the placement groups of Stage, Allocate and CommitPack commands before they are
- * proposed. An instance reads one transaction.
+ * Adds the leader's choice of placement groups to the commands of feature level 1 (Stage, Allocate
+ * and CommitPack) before they are proposed. An instance reads one transaction.
  */
 @NullMarked
 public final class FixedChunkAllocations {

@@ -31,8 +31,8 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Answers a restricted caller's queries about file content, with tokens for only the bytes of the
- * answer. Errors may be {@link Refusal}s.
+ * Answers queries about file content for callers limited to a uid, path or volume. Its block tokens
+ * cover only the bytes in the answer. Errors may be {@link Refusal}s.
  *
  * <p>Read permission opens the current version. An earlier one may date from a time when the file
  * was private, so it is open only to the callers that pinned it. A new leader does not know the

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Finds the log time at which a client opened a file. Clients of level 1 state only how long ago
- * that was, and the wall clock may have been set since. Not thread-safe.
+ * Estimates the Raft log's timestamp when a client opened a file. Clients of feature level 1 state
+ * only how long ago that was, and the wall clock may have been set since. Not thread-safe.
  */
 final class LogClock {
   /**

@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Proposes the steps of {@link Continuations}. Each command has at most one step in the log at a
- * time, so other commands wait for one step and not for the whole. Thread-safe; never blocks.
+ * Proposes the steps of commands too large for one log entry ({@link Continuations}). Each has at
+ * most one step in the log, so other commands wait for only one step. Thread-safe; never blocks.
  */
 public final class ContinuationDriver {
   /** After this wait the client is told to retry, well before its request times out. */

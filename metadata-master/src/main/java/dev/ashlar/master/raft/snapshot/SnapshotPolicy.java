@@ -4,9 +4,9 @@ import dev.ashlar.master.raft.RaftSettings;
 import java.util.List;
 
 /**
- * Decides when the store is copied, and how much of the log Ratis keeps. Ratis reads all of its log
- * at each start, so that log is bounded in entries and in bytes. Older segments become increments
- * of the last copy.
+ * Decides when to take a full Raft snapshot (a copy of the store), and how much log Ratis keeps.
+ * Ratis reads all of its log at each start, so that log is bounded in entries and in bytes. Older
+ * segments are kept with the last copy as incremental snapshots ("increments").
  */
 record SnapshotPolicy(RaftSettings settings) {
   /** The most closed segments that are kept for followers that fall behind. */

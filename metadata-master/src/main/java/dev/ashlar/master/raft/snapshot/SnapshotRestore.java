@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 
-/** Brings a store to the end of a snapshot: restores the copy, then replays the increments. */
+/** Restores a store from a Raft snapshot: loads the full copy, then replays later segments. */
 public final class SnapshotRestore {
   private SnapshotRestore() {}
 

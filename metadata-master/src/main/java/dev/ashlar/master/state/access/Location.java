@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The position of a name in the tree, as far as it decides access.
+ * A file's path and the permissions of its ancestors, which decide who can reach it.
  *
  * @param path truncated once it is longer than any credential's path, except for the name of the S3
  *     uploads directory

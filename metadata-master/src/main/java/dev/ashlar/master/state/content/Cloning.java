@@ -22,7 +22,7 @@ import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 
-/** Applies one {@link CloneRange}. */
+/** Applies a {@link CloneRange}: a file range comes to share the chunks of a source range. */
 record Cloning(Changes c, CloneRange m) {
   /** Below level 4, the extents in one step of a clone that need not be atomic. */
   private static final int LEVEL_2_STEP = 2_048;

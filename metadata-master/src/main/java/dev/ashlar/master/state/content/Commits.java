@@ -21,12 +21,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Validates sealed chunks and turns them into committed ones.
+ * Validates the chunks that a writer has finished, and turns them from staged into committed.
  *
- * <p>The writer's masks refer to the disks that it was allocated, but replacements may have changed
- * the group since. The staged row records those disks. A block counts if its disk is still the
- * slot's member or replacement; otherwise it is recorded as missing and rebuilt. So is a block that
- * shares bytes with a missing or damaged one.
+ * <p>The writer's bit masks of written blocks refer to the disks that it was allocated, which the
+ * staged row records, but disks may have been replaced since. A block counts if its disk is still
+ * the slot's member or replacement; otherwise it is recorded as missing and rebuilt. So is a block
+ * that shares bytes with a missing or damaged one.
  *
  * <p>The commit fails with CONFLICT only if too few blocks remain, or if a chunk is no longer
  * staged. In both cases the writer allocates a new chunk, rewrites it and commits again.

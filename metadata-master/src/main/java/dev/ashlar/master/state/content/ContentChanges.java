@@ -20,7 +20,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Expresses each command that changes content as a {@link ContentChange}, and estimates its cost.
+ * Converts commits, truncations, clones and folds to one form, a {@link ContentChange}, and
+ * estimates whether a change fits into one log entry.
  */
 public final class ContentChanges {
   private ContentChanges() {}

@@ -47,7 +47,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Applies {@link CommitFiles} for one client. */
+/** Applies {@link CommitFiles}, which publishes a new version of one file or a pack of them. */
 public final class FileCommits {
   /** A delegated file has one extent, unless a relocation has split it. */
   private static final int MAX_DELEGATED_EXTENTS = 4;

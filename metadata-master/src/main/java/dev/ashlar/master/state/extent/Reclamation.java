@@ -23,7 +23,7 @@ public final class Reclamation {
   }
 
   /**
-   * Retired extents of a file, given by their end offsets and versions at death.
+   * Retired extents of a file, each given by its end offset and the version that replaced it.
    *
    * @param keep the versions that readers may still ask for
    */

@@ -37,8 +37,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Points extents at a copy of their bytes. It follows the references of the source chunk, so clones
- * stay shared, holes stay holes, and a range that was overwritten meanwhile is left alone.
+ * Points extents at a new copy of their bytes, as after compaction. It follows the source chunk's
+ * references, so clones stay shared, holes stay holes, and overwritten ranges are left alone.
  *
  * <p>The masters cannot verify a copy. A client therefore moves only bytes that it could overwrite,
  * and that no snapshot or clone shares.

@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Visits the extents of one version in a range over several entries, while the file may change.
+ * Visits the extents in a range of one file version, over several log entries.
  *
- * <p>It reads the current rows and then the retired ones, because an edit moves rows only in that
- * direction. An extent can therefore be visited twice, and the order is undefined. The file must be
- * migrated and a {@linkplain Changes#isMapPinned pinned map}.
+ * <p>The file may change meanwhile. An edit only moves rows from current to retired, so they are
+ * read in that order. An extent can be visited twice, and the order is undefined. The file must be
+ * migrated to extents, and its map {@linkplain Changes#isMapPinned pinned}.
  */
 public record VersionScan(Changes c, long inode, long version, long from, long to) {
   /**

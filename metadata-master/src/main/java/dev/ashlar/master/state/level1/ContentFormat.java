@@ -9,7 +9,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import java.util.List;
 
-/** The part of the level-1 commands whose effect on the tables depends on the feature level. */
+/** Stores what level-1 commands commit: as fixed-size chunks, or from level 2 as extents. */
 sealed interface ContentFormat permits FixedChunkFormat, ExtentFormat {
   static ContentFormat of(Changes c, FileContents contents) {
     return c.level() < FeatureLevel.EXTENTS

@@ -24,7 +24,7 @@ import dev.ashlar.protocol.message.FileType;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Feature level 2: the commands of level 1 as edits of extent maps. */
+/** Applies the commits of level-1 clients as edits of extent maps, from feature level 2 on. */
 final class ExtentFormat implements ContentFormat {
   /** A chunk with more references is rewritten instead of being extended. */
   private static final int MAX_EXTENDED_REFERENCES = 1_024;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The inodes along a key, as far as they exist. No symbolic link is followed.
+ * An S3 object key resolved to inodes, as far as they exist. No symbolic link is followed.
  *
  * @param rows the bucket, and then one for each name that exists
  * @param wantsDirectory whether the key is empty or ends with a slash
@@ -95,7 +95,7 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
         : null;
   }
 
-  /** See {@code ObjectReply.Found.blocked}. */
+  /** Whether an existing inode of the wrong type, file or directory, is in the key's way. */
   public boolean isBlocked() {
     return rows.getLast().attr().isDirectory() != (wantsDirectory || !isComplete());
   }

@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Applies an {@link ObjectCommand}. */
+/** Applies S3 gateways' commands: directory objects, object removal and access keys. */
 @NullMarked
 public record ObjectCommands(Changes c, DirectoryEntries entries) {
   /** Bounds the work for a directory to which users have added extended attributes. */

@@ -10,7 +10,9 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.protocol.ErrorCode;
 
-/** Leases on no file. They prove that a client is alive, and own its holds and locks. */
+/**
+ * Opens and closes client leases, which show that a client is alive and own its holds and locks.
+ */
 public final class ClientLeases {
   private static final long NO_INODE = 0;
 

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The inodes that a command reads or changes, as far as a delegation can include them.
+ * The inodes that a command reads or changes, collected to find the delegations to recall first.
  *
  * @param directories those whose entries change, and those that are moved or removed
  * @param inodes those whose attributes or content matter

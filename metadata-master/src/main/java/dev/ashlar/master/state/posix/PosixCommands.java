@@ -17,7 +17,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 
-/** Applies {@link PosixCommand}s. */
+/** Applies the commands of mounts: client leases, open files, locks and delegations. */
 public final class PosixCommands {
   private static final long MAX_RDEV = 0xffff_ffffL;
   private static final int MAX_DROPPED_HOLDS = 4_096;

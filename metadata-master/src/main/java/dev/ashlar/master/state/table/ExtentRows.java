@@ -11,7 +11,7 @@ import java.util.Objects;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** The values of the tables of feature level 2. Fields may only be appended. */
+/** The stored records for extent maps and their chunks. Fields may only be appended. */
 public final class ExtentRows {
   private ExtentRows() {}
 

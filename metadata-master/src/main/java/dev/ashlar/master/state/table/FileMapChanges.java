@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The file maps that one command has changed. Storing one also updates the indexes of files. */
+/** Buffers one command's changes to extent map headers, and updates their indexes on flush. */
 public final class FileMapChanges {
   private final Changes c;
   private final WriteTxn txn;

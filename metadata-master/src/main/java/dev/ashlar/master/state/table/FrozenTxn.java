@@ -13,8 +13,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tables of the {@link RowHistory} as a snapshot sees them. Only the rows of inodes in its
- * {@link Subtree} are reliable.
+ * A read transaction that shows the tables as of a directory snapshot, by laying the old values in
+ * {@link RowHistory} over the live rows. Reliable only for the inodes in its {@link Subtree}.
  */
 @NullMarked
 final class FrozenTxn implements ReadTxn {

@@ -3,8 +3,8 @@ package dev.ashlar.master.state.table;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The end of a lock. The date counts from the latest wall clock of the cluster, and the earliest
- * one must reach it, so one correct clock keeps the lock from ending early. In case all clocks are
+ * The expiry of a snapshot lock. Its date is set by the cluster's latest wall clock and must be
+ * reached by the earliest, so one correct clock keeps the lock from ending early. If all clocks are
  * wrong, the {@link LockClock}'s running time bounds the error to a tenth of the term.
  *
  * @param minRunningMs the lock lasts until this running time, whatever the date

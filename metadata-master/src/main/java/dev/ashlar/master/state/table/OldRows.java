@@ -4,8 +4,8 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.message.Attr;
 
 /**
- * The rows of feature level 1 that a store may still have, in which a file consists of chunks of a
- * fixed size. An instance works for one command.
+ * Changes and migrates the rows that remain from feature level 1, in which a file consists of
+ * chunks of a fixed size. An instance works for one command.
  */
 public interface OldRows {
   /** Migrates a file's slice and up to {@code limit} chunks in a range; returns the row count. */

@@ -4,9 +4,9 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 
 /**
- * Counts the rows that walks of the tree read. Each walk reports a fixed figure per directory. The
- * store's own count would change with every optimisation, and masters of two versions must stop at
- * the same item.
+ * Counts the rows that directory walks read, to bound the work of one log entry. Walks report a
+ * fixed figure per directory, because real counts change with each optimisation, and masters of
+ * different releases must stop at the same item.
  */
 public final class ReadMeter {
   /** The number of rows that cost one unit of {@link Changes#budget}. */

@@ -16,7 +16,7 @@ import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Applies the inode changes of one command to the tables USAGE and PENDING_USAGE. */
+/** Updates the committed and pending usage of directory trees from one command's changes. */
 @NullMarked
 final class UsageUpdate {
   private final Changes c;

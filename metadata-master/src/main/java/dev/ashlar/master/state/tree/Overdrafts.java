@@ -12,7 +12,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** The amounts by which sessions may exceed quotas; see {@link TreeCommand.Overdraw}. */
+/** Lets a session exceed quotas while it restores or receives a tree, by a stated amount. */
 @NullMarked
 final class Overdrafts {
   private static final int MAX_PER_SESSION = 256;

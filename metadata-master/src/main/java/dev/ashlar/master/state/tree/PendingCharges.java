@@ -15,9 +15,9 @@ import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Keeps the {@link PendingCharge} of each file. The charge of a file without a name ends when it is
- * named or deleted, and a reservation with the next commit or with the lease. A writer that dies
- * loses its lease and its holds, and so its charges.
+ * Counts uncommitted and unnamed data against quotas, as one {@link PendingCharge} per file. An
+ * unnamed file's charge ends when it is named or deleted, a writer's reservation with the next
+ * commit or the lease. A writer that dies loses its lease and holds, and so its charges.
  */
 @NullMarked
 public record PendingCharges(Changes c) {

@@ -20,8 +20,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prevents snapshots of a directory during an unfinished receive, because the source never had that
- * state. The fence is active while the receive's marker snapshot exists.
+ * Prevents snapshots of a directory while a snapshot transfer into it is unfinished, because the
+ * source never had that state. It is active while the transfer's marker snapshot exists.
  */
 @NullMarked
 final class ReceiveFence {

@@ -17,9 +17,8 @@ import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Lets a snapshot find a moment at which its tree has no open journal and no delegation. While a
- * snapshot waits for those, no new ones are granted below its directory, and writers commit
- * instead.
+ * Keeps busy writers from starving a snapshot, which needs its tree free of open journals and
+ * delegations. While it waits, no new ones are granted in the tree, and writers commit instead.
  */
 @NullMarked
 public final class SnapshotFence {
