@@ -9,7 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Looks the base paths of {@link Change}s up in a snapshot. It follows no link. Not thread-safe.
+ * Resolves the paths in {@link Change}s against the base snapshot, the one that an incremental
+ * transfer starts from. It follows no symbolic link. Not thread-safe.
  */
 final class BasePaths {
   /**

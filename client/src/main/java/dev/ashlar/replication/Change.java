@@ -7,7 +7,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One record of a stream; see docs/design/FORMATS.md. Fields may only be appended.
+ * One record of a snapshot replication stream; see docs/design/FORMATS.md. Fields may only be
+ * appended.
  *
  * <p>A <em>base path</em> names an object by where it was in the base snapshot, so it does not
  * depend on the order of the records. All {@link Detach} records come first, and all {@link Update}

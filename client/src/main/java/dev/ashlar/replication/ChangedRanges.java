@@ -8,9 +8,8 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the ranges in which two versions of files may differ, without reading data: equal bytes of
- * a chunk are equal. A relocation during the comparison can only add ranges. The versions must stay
- * readable.
+ * Finds the ranges in which two file versions may differ by comparing their extents, without
+ * reading data. A concurrent relocation can only add ranges. Both versions must stay readable.
  */
 public final class ChangedRanges {
   private static final int PAGE = 1_000;

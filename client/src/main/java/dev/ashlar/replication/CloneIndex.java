@@ -17,8 +17,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks where the receiver of one transfer already has shared data: in files of the base, and in
- * new files that were sent before. Only {@link #search} is thread-safe.
+ * Maps shared chunk ranges to files that the receiver of a transfer already has (in the base
+ * snapshot, or sent earlier), so that it can clone them. Only {@link #search} is thread-safe.
  */
 final class CloneIndex {
   /** At this size the index is cleared, and so forgets the new files. */

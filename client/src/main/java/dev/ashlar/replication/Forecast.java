@@ -15,8 +15,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Refuses a transfer before its first change if its result exceeds a quota, or lacks a directory
- * that cannot be removed. If unsure, it lets the transfer start, which is then undone if it fails.
+ * Checks before a snapshot transfer changes anything that it would neither exceed a quota nor
+ * remove a directory that must stay. If unsure, it lets the transfer start; a failed one is undone.
  */
 final class Forecast {
   /** Errors caused by a concurrent change, or by an invalid stream that the transfer reports. */

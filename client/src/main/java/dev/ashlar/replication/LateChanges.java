@@ -10,8 +10,9 @@ import java.util.Objects;
 import java.util.concurrent.atomic.LongAccumulator;
 
 /**
- * Whether a directory has changed since a transfer into it stopped. A running transfer sets the
- * change time of its {@link Trash} regularly, so all times come from the masters' clock.
+ * Whether someone else has changed a directory since a snapshot transfer into it was interrupted. A
+ * running transfer sets the change time of its {@link Trash} regularly, so all times come from the
+ * masters' clock.
  */
 enum LateChanges {
   NONE,

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Locates the files of a walk in another state of the tree, with one request for each page. */
+/** Finds the files of a tree walk by inode in another snapshot or the live tree, in batches. */
 final class Locator {
   private final AshlarFileSystem fs;
   private final long tree;

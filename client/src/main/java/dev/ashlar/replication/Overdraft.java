@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Lets a transfer exceed the quotas of its tree until it ends, because it adds some objects before
- * it removes or shrinks others. Only its result must fit. Below feature level 5, each step must.
+ * Lets a receive or restore exceed its tree's quotas temporarily, because it adds some objects
+ * before it removes or shrinks others. Only the result must fit; below feature level 5, each step.
  */
 final class Overdraft implements AutoCloseable {
   /**

@@ -9,8 +9,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Brings a copy up to date with its source. It keeps no state of its own: the snapshots on both
- * sides tell where to continue, so any interruption is harmless.
+ * Replicates a directory or volume by sending snapshots to a copy. It keeps no state of its own:
+ * the snapshots on both sides tell where to continue, so any interruption is harmless.
  *
  * @param target distinguishes the snapshots for this copy from those for others
  * @param keep how many of its snapshots the copy keeps

@@ -24,8 +24,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The differences between two states of a directory. The masters compare inodes; here an object
- * that has replaced a similar one under the same name counts as that one. So a tree that was
+ * Compares two states (snapshots or live) of a directory tree. Unlike the masters' comparison by
+ * inode, it treats a similar object under the same name as the same object. So a tree that was
  * restored, or saved by an editor, differs only where its content does. Not thread-safe.
  */
 final class TreeDifferences {

@@ -21,10 +21,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Receives one snapshot into a directory. A marker snapshot freezes the directory first. It
- * resolves the base paths, is the state to which a failed transfer returns, and becomes the new
- * snapshot in one step at the end. If it is left behind, the same transfer resumes, and any other
- * one undoes it first.
+ * Receives one replicated snapshot into a directory. It first takes a <em>marker</em> snapshot,
+ * which resolves base paths, is the rollback point on failure, and atomically becomes the new
+ * snapshot at the end. After an interruption, the same transfer resumes from the marker, and any
+ * other transfer rolls back to it first.
  */
 public final class TreeReceiver implements Replica.Receiver {
   /** The name of the marker, also among the snapshots of a volume. */

@@ -6,7 +6,9 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CompoundCommand;
 import java.io.IOException;
 
-/** A compound command whose released {@code run} does not declare InterruptedException. */
+/**
+ * Wraps interrupts in {@link FailedException}, so that {@code run} keeps its released signature.
+ */
 abstract class ActionCommand extends CompoundCommand {
   ActionCommand(String name, String summary, String details, String... examples) {
     super(name, summary, details, examples);

@@ -24,9 +24,7 @@ import java.util.stream.Collectors;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The part that {@code server} and {@code disk} share: requests, listings and waiting for a drain.
- */
+/** Base of {@code ashlar server} and {@code ashlar disk}: lists, changes state, awaits drains. */
 abstract class LifecycleCommand extends CompoundCommand {
   private static final Duration DEFAULT_MAINTENANCE = Duration.ofHours(1);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);

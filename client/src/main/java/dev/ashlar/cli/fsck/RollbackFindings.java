@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** Explains a report of fsck when the metadata is older than the disks. */
+/** Reports the files changed or lost since metadata that was rolled back, as by a restore. */
 public final class RollbackFindings {
   /** Longer lists of paths are sorted in parts, to bound memory. */
   private static final int SORTED_PATHS = 20_000;

@@ -3,8 +3,8 @@ package dev.ashlar.cli.fsck;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers unreadable chunks in {@link ScratchSpace}, so that each file that refers to one is
- * named once. Files must come one after the other. Not thread-safe.
+ * Remembers unreadable chunks in {@link ScratchSpace}, so that fsck reports each once for every
+ * file that refers to it. Files must be visited one at a time. Not thread-safe.
  */
 final class UnreadableChunks {
   private final ScratchSpace scratch;

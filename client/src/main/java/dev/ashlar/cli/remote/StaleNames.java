@@ -5,7 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.Iterator;
 
-/** {@link RemoteNames} from any master. */
+/** Answers name queries from any master's own, possibly stale, metadata, without a quorum. */
 record StaleNames(StaleReads reads) implements RemoteNames {
   @Override
   public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {

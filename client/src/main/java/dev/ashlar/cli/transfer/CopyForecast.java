@@ -21,8 +21,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses a put or cp before its first change if its result exceeds a quota. A source that the copy
- * will report and skip counts for nothing. Without a quota at the target, it reads no source.
+ * Checks before a put or cp changes anything that its result fits the quotas. Sources that the copy
+ * will skip are not counted. Without a quota at the target, no source is read.
  */
 final class CopyForecast {
   /** An object that is to be copied. */

@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** The held and requested locks of one file system. Java forbids them to overlap each other. */
+/** Implements {@link FileLock} with cluster-wide locks, and rejects overlaps as Java requires. */
 final class ChannelLocks {
   /** How often a waiter checks whether its channel was closed. */
   private static final Duration WAIT = Duration.ofSeconds(1);

@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Distributes one change feed of the whole cluster to keys. Its monitor guards all keys. */
+/** A {@link WatchService} fed by one cluster-wide change feed. Its monitor guards all keys. */
 final class ClusterWatchService implements WatchService {
   private static final int MAX_EVENTS = 512;
   private static final Duration PERIOD = Duration.ofSeconds(1);

@@ -25,7 +25,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.HashSet;
 import java.util.Set;
 
-/** Interprets open options. */
+/** Opens channels and input streams on cluster files, following NIO's {@link OpenOption}s. */
 final class FileOpener {
   private static final int MIN_BUFFER_BYTES = 8 << 10;
   private static final int MAX_BUFFER_BYTES = 1 << 20;

@@ -4,7 +4,7 @@ import java.nio.file.PathMatcher;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 
-/** The "glob:" and "regex:" syntaxes, independent of the platform's file name encoding. */
+/** Compiles "glob:" and "regex:" path matchers, independent of the platform's name encoding. */
 final class PathMatchers {
   private PathMatchers() {}
 

@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The "basic", "owner" and "posix" views. */
+/** The "basic", "owner" and "posix" file attribute views of NIO for one path. */
 record PosixView(String name, ClusterPath path, boolean follow) implements PosixFileAttributeView {
   static final Map<Class<?>, String> NAMES =
       Map.of(

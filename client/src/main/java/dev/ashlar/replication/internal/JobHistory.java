@@ -16,10 +16,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds, locks and removes the snapshots of one job during one round.
+ * Applies retention in one round of a {@link ReplicationJob}: holds, locks and removes snapshots.
  *
- * <p>A job owns the snapshots whose names have its id, and holds its base on both sides. The hold
- * on the copy stores its settings. Nothing on the source decides which rounds the copy keeps.
+ * <p>A job owns the snapshots whose names have its id, and holds its base (the newest common
+ * snapshot) on both sides. The hold on the copy stores its settings. Nothing on the source decides
+ * which rounds the copy keeps.
  *
  * <p>After a failover, a job runs against the direction of an earlier one, its <em>reverse</em>. It
  * releases the reverse's holds, carries its settings until it returns, and lets its history expire

@@ -8,7 +8,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a job stores in the notes of its holds; see docs/design/FORMATS.md.
+ * The state that a {@link ReplicationJob} stores as text in its snapshot holds; see
+ * docs/design/FORMATS.md.
  *
  * @param reverse the job in the other direction that this one has replaced, if any
  * @param takenMs when the source took the snapshot, by its own clock; only for people

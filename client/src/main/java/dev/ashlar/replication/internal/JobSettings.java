@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The history that a job keeps on its copy.
+ * The retention settings of a {@link ReplicationJob}: which snapshots its copy keeps.
  *
  * @param keep the number of newest rounds
- * @param lock zero for none
+ * @param lock how long snapshots on the copy are locked; zero for no locks
  * @param withSnapshots whether the source's own snapshots are sent too
  */
 public record JobSettings(int keep, Retention retain, Duration lock, boolean withSnapshots) {

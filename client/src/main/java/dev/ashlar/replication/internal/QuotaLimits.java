@@ -12,7 +12,7 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 import dev.ashlar.protocol.message.TypedError;
 import java.util.Optional;
 
-/** Compares the result of a whole command with a quota. The masters check only each step. */
+/** Checks that the total result of a command fits a quota. The masters check only each step. */
 public final class QuotaLimits {
   private QuotaLimits() {}
 

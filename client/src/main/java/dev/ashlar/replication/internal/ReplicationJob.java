@@ -22,8 +22,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings a copy up to date with its source. It keeps no state of its own: the snapshots and holds
- * on both sides tell where to continue, so any interruption is harmless.
+ * Replicates a directory or volume by sending a snapshot in each round. It keeps no state of its
+ * own: the snapshots and holds on both sides tell where to continue after any interruption.
  *
  * @param progress receives each record
  * @param notices receives messages for the user

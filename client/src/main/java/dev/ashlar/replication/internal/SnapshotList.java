@@ -18,8 +18,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshots of one side of a job, with their locks and holds, as they were when it was created.
- * Below feature level 5, nothing is locked or held.
+ * A point-in-time list of the snapshots, locks and holds on the source or the copy of a {@link
+ * ReplicationJob}. Below feature level 5, nothing is locked or held.
  */
 final class SnapshotList {
   final List<Point> points;

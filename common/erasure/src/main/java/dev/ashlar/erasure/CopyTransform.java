@@ -2,7 +2,7 @@ package dev.ashlar.erasure;
 
 import java.lang.foreign.MemorySegment;
 
-/** One source, copied to every target: a mirror. */
+/** The transform of a mirror code: copies the single source shard to every target. */
 final class CopyTransform implements Transform {
   @Override
   public void apply(MemorySegment[] sources, MemorySegment[] targets, long length) {

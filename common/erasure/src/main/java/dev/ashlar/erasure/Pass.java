@@ -1,8 +1,8 @@
 package dev.ashlar.erasure;
 
 /**
- * A generated loop: adds the products of a few sources into, or writes them to, at most four
- * targets. Reads native memory by address.
+ * A generated vector loop that computes part of a {@link Product}: it multiplies a few source
+ * shards and writes or adds the sums to at most four targets. Reads native memory by address.
  */
 interface Pass {
   /** Passes work on multiples of this length. */

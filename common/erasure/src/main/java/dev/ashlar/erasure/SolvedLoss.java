@@ -5,8 +5,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link Loss} with its plan. The next stripe usually lacks the same shards, and is then decoded
- * without a cache lookup or allocation. Owned by one call at a time.
+ * The last {@link Loss} decoded, with its {@link Plan}. The next stripe usually lacks the same
+ * shards, and is then decoded without a cache lookup or allocation. Owned by one call at a time.
  */
 final class SolvedLoss {
   private final boolean[] present;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
-/** Finds short ways to add up a set of sources from sums that already exist. */
+/** Expresses an XOR of source shards with few XORs of sums that {@link RowProgram} already has. */
 @NullMarked
 final class SourceSums {
   private SourceSums() {}

@@ -19,7 +19,10 @@ import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Passes a channel's messages to one thread, and pauses reading while that thread is behind. */
+/**
+ * One HTTP connection. It queues Netty's messages for the thread that runs the blocking handler,
+ * and pauses reading while that thread is behind.
+ */
 @NullMarked
 final class Connection extends ChannelInboundHandlerAdapter {
 

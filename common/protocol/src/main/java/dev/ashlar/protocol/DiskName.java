@@ -4,7 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 
-/** The spelling of a disk in messages, logs, JSON and command arguments. */
+/** Formats and parses disk ids for messages, logs, JSON and command arguments. */
 public final class DiskName {
   private static final int MIN_PREFIX_DIGITS = 4;
 

@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * How an fsync journal is stored. Its id is a chunk id, and record n is the sealed block with index
- * n on every replica. Block 0 is the fence.
+ * How an fsync journal is stored on chunk servers. Its id is a chunk id, and record n is the sealed
+ * block with index n on every replica. Block 0 fences the writer.
  */
 @NullMarked
 public final class JournalFormat {

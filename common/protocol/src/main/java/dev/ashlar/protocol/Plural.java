@@ -1,6 +1,6 @@
 package dev.ashlar.protocol;
 
-/** Counts in messages. */
+/** Formats a count with its noun in the singular or plural, for messages. */
 public final class Plural {
   private Plural() {}
 

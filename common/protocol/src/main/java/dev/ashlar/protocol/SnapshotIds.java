@@ -3,8 +3,8 @@ package dev.ashlar.protocol;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The inode numbers of files in directory snapshots. Such a number is the file's own number, with
- * the slot of the snapshot in the high bits.
+ * Encodes the inode numbers of files in directory snapshots: the live inode number, with the
+ * snapshot's <em>slot</em> (a small number that identifies it) in the high bits.
  */
 @NullMarked
 public final class SnapshotIds {

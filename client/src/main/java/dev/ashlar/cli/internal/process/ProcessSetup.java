@@ -6,7 +6,9 @@ import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 
-/** The first step of every entry point. */
+/**
+ * Process-wide setup of Netty, logging and standard streams, which every entry point runs first.
+ */
 public final class ProcessSetup {
   private ProcessSetup() {}
 

@@ -1,6 +1,6 @@
 package dev.ashlar.cli.internal.process;
 
-/** Identifies this program, for the packages that must not depend on its entry point. */
+/** The version and main class of Ashlar, for packages that must not depend on the launcher. */
 public final class ProgramInfo {
   public static final String VERSION = "0.5.0";
 

@@ -17,8 +17,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes packs with {@link CommitFiles}. It keeps its staging file, and each commit stages the next
- * chunk, so a pack costs one log entry.
+ * Writes packs of small files with {@link CommitFiles}. It reuses one {@link StagingFile}, and each
+ * commit also allocates the next chunk, so a pack costs one Raft entry.
  */
 public final class ExtentPackWriter implements PackWriter {
   private final ClientServices services;

@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Groups chunks into batches that are each copied into one new chunk: mostly dead chunks to free
- * space, and small packs once they add up to a large one. So no byte is copied again and again.
+ * Selects chunks for compaction, in batches that each become one new chunk. It takes mostly dead
+ * chunks, and small packs only once they add up to a large one, which avoids repeated copying.
  * Keeps only one open batch per policy, because the candidates may not fit into memory.
  */
 public final class ChunkPlan {

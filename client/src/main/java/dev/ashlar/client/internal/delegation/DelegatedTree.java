@@ -17,8 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The delegated directories in memory. It predicts the effect of the plain cases of each command
- * exactly as the masters will apply them, and leaves all other cases to the masters. The caller
+ * The client's in-memory copy of its delegated directories. It applies simple commands locally,
+ * exactly as the masters will later, and leaves all other commands to the masters. The caller
  * serializes all calls but {@link #find} and {@link #root}.
  */
 final class DelegatedTree {

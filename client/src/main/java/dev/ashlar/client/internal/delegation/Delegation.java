@@ -16,9 +16,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One range of delegated inode numbers, with its cached tree, open files and queue. Guarded by the
- * lock of {@link WriteBack}, except for the queue, {@link #covers}, {@link #cached} and {@link
- * DelegatedTree#root}.
+ * The client's state of one delegation: the inode numbers that it may assign, the cached tree, the
+ * open files and the queue of uncommitted operations. Guarded by the lock of {@link WriteBack},
+ * except for the queue, {@link #covers}, {@link #cached} and {@link DelegatedTree#root}.
  */
 final class Delegation {
   /** Bounds the memory of open files, and the holds that a recall has to take. */

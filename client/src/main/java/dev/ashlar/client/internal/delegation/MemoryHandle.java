@@ -10,8 +10,8 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A handle of a {@link MemoryFile}. Once the file has left memory, the calls here decline, and the
- * caller uses {@link #shared}. Thread-safe.
+ * A handle of a {@link MemoryFile}. Once the file has become an ordinary open file, the {@code try}
+ * methods do nothing, and the caller uses {@link #shared} instead. Thread-safe.
  */
 public final class MemoryHandle {
   private final WriteBack owner;
@@ -39,7 +39,7 @@ public final class MemoryHandle {
     return writable;
   }
 
-  /** Sends nothing. */
+  /** The cached attributes; sends no request. */
   public Attr attr() {
     SharedHandle handle = shared;
     return handle == null ? node.attr : handle.file().attr();

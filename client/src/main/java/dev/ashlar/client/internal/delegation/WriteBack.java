@@ -31,15 +31,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides which operations of a client are queued under a {@link Delegation}, and keeps all others
- * in order behind them. Thread-safe; one lock serializes everything about delegated inodes.
+ * A write-back cache for directories that this client created. It queues their operations under a
+ * {@link Delegation}, and orders all other operations behind the queued ones. Thread-safe; one lock
+ * serializes everything about delegated inodes.
  *
  * <pre>
  * none --mkdir--> active --recall, idleness, little space, or an operation that crosses it--> empty
  * empty --mkdir--> active --revoked, or an operation is refused--> none, with a loss to report
  * </pre>
  *
- * <p>A method that returns null has made sure that the masters are up to date for the question.
+ * <p>A null result means "ask the masters": the operations that affect the answer are committed.
  */
 public final class WriteBack {
   private static final Logger LOG = LoggerFactory.getLogger(WriteBack.class);
@@ -72,7 +73,7 @@ public final class WriteBack {
   private @Nullable AshlarException lossForChange;
   private @Nullable AshlarException lossForSync;
 
-  /** If not {@code enabled}, every method declines at once. */
+  /** If not {@code enabled}, nothing is cached and all operations go to the masters. */
   public WriteBack(
       ClientServices services,
       ClientLease lease,

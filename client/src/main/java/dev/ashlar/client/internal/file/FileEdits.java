@@ -21,8 +21,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies writes, holes and sizes to the {@link PendingChanges} of a {@link MutableFile}, within
- * the limits of memory and of one commit, and knows whether the content is still usable.
+ * Applies writes, hole punches and resizes to the {@link PendingChanges} of a {@link MutableFile},
+ * within the limits of memory and of one commit. Records failures that make the file unusable.
  *
  * <p>Edits and {@link #read} need the file's write lock; the other methods are thread-safe.
  */

@@ -7,7 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 
-/** A file that is put. The public {@code StageOptions} documents the attributes. */
+/** The name and attributes of a file to put. The public {@code StageOptions} documents them. */
 public record PutOptions(Name name, int mode, String policy, long expectedSize) {
   /** Creates the file without its name. */
   public StagingFile stage(ClientServices services, boolean withChunk) throws AshlarException {

@@ -8,7 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ranges written since the last journal record or snapshot. Guarded by the file's write lock.
+ * The ranges written since the last journal record or snapshot of {@link PendingChanges}, from
+ * which a small fsync builds its journal record. Guarded by the file's write lock.
  */
 final class UnsyncedWrites {
   /** Larger fsyncs are cheaper to stripe at once. */

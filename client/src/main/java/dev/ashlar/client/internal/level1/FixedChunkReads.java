@@ -25,7 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Answers queries about extents and pins for masters that predate extents. Those list the chunks of
+ * Emulates extent and pin queries on masters that predate extents. Such masters list the chunks of
  * a file, and pin a file by the age of its oldest reader. Thread-safe.
  */
 final class FixedChunkReads implements MasterClient.Fallback {

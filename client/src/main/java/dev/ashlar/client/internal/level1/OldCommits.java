@@ -18,7 +18,7 @@ import dev.ashlar.protocol.message.PosixReply;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Sends commits as they are, or as the commands that clusters at levels 2 and 3 have instead. */
+/** Sends {@link CommitFiles}, translating it into older commands at feature levels 2 and 3. */
 record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSender {
   @Override
   public FilesCommitted send(CommitFiles commit, boolean untilDecided) throws AshlarException {

@@ -16,8 +16,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The hold on one file, through which its write lease is requested. The caller serializes all calls
- * but {@link #isHeld}.
+ * This client's hold on one open file, which keeps the file alive after an unlink and is needed to
+ * request its write lease. The caller serializes all calls but {@link #isHeld}.
  */
 final class FileHold {
   private final ClientServices services;

@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** This client's holds on files. Delivers their recalls, and drops them in batches. Thread-safe. */
+/**
+ * Tracks this client's holds on open files and delegations. It passes the masters' recalls to their
+ * handlers, and releases holds in batches. Thread-safe.
+ */
 public final class HoldRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(HoldRegistry.class);
 
@@ -119,7 +122,7 @@ public final class HoldRegistry {
     return dropped.contains(hold);
   }
 
-  /** Null ends the thread. */
+  /** Returns null if no drop is pending, which ends the sending thread. */
   private @Nullable Hold oldestDropped() {
     synchronized (lease) { // so that no newer lease appears meanwhile
       long current = lease.current();

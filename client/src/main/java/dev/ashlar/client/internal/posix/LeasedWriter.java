@@ -15,7 +15,7 @@ import dev.ashlar.protocol.message.MasterReply.Opened;
 import java.util.function.LongSupplier;
 
 /**
- * The content of a {@link SharedFile} during one write lease.
+ * The write state of a {@link SharedFile} while this client has its write lease.
  *
  * @param trustedUntilNs until then, the lease needs no confirmation
  */

@@ -21,8 +21,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks for names and attributes, and remembers the details that come with the answers. Below
- * feature level 4 there are no details. Thread-safe.
+ * Sends name and attribute queries. From feature level 4, it caches the extra details in replies
+ * (allocated bytes, absence of extended attributes) to save later requests. Thread-safe.
  */
 public final class NodeQueries {
   private static final int MAX_DETAILS = 65_536;

@@ -4,7 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** One user of a {@link SharedFile}, and the errors that it has to report. Thread-safe. */
+/** One open handle of a {@link SharedFile}, with the write errors it must report. Thread-safe. */
 public final class SharedHandle {
   private final SharedFile file;
   private final boolean writable;

@@ -15,7 +15,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A master's answer about part of a file.
+ * One page of a file's extent map, as fetched from a master.
  *
  * @param attr null unless {@code version} is the current one
  * @param extents extents and holes without gaps, at least one, from the requested offset

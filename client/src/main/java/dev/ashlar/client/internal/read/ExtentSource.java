@@ -2,7 +2,7 @@ package dev.ashlar.client.internal.read;
 
 import dev.ashlar.protocol.AshlarException;
 
-/** Tells a {@link ContentStream} where its bytes are. */
+/** Maps the offsets of a {@link ContentStream} to the extents that store those bytes. */
 public interface ExtentSource {
   /** The extent or hole that contains {@code offset}. */
   Extent at(long offset) throws AshlarException;

@@ -7,7 +7,7 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
 
 /**
- * A chunk that can be read.
+ * A chunk as a reader needs it: its policy and the locations of its blocks.
  *
  * @param shared whether more than one file refers to it
  */

@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stages chunks under one lease. Each commit brings spare chunks for the next one, so that an fsync
- * costs one log entry. Unused spares are discarded after a few seconds: their locations go stale,
- * and they would hold up the draining of a disk. Thread-safe.
+ * Allocates new, uncommitted chunks under one write lease. Each commit also allocates spares for
+ * the next one, so that an fsync costs one Raft entry. Unused spares are discarded after a few
+ * seconds: their locations go stale, and they would hold up the draining of a disk. Thread-safe.
  */
 public final class ChunkAllocator implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ChunkAllocator.class);

@@ -14,9 +14,9 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The signed part of a token that opens only some bytes of a chunk. With such a token, chunk
- * servers present the chunk as if all other bytes were zero, with parity to match. Reading, hedging
- * and decoding therefore work as for any chunk.
+ * The signed part of a {@link BlockToken} that allows reading only some ranges of a chunk. With
+ * such a token, chunk servers present the chunk as if all other bytes were zero, with parity to
+ * match. Reading, hedging and decoding therefore work as for any chunk.
  *
  * @param ranges sorted, and neither overlapping nor adjacent
  * @param blocks where a server finds the data that it needs to compute such parity

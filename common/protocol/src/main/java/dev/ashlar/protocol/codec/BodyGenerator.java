@@ -19,10 +19,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Writes, for a record type, the class that a person would write by hand: one call per component,
+ * Generates the bytecode of a record type's {@link RecordBody} serializer: one call per component,
  * no boxing, no reflection at run time. It is a hidden class in the nest of the record, so that
  * private and package-private records work too. For {@code record Name(String text, long at, Kind
- * kind)} it says
+ * kind)} it generates
  *
  * <pre>{@code
  * void write(Object r, RecordOutput out) {

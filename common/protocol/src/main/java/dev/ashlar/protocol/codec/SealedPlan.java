@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The records of one sealed interface by their tags. Made once per interface. Thread-safe. */
+/** The codec of a sealed interface: a tag, then that record. One per interface. Thread-safe. */
 final class SealedPlan {
   private static final ClassValue<SealedPlan> PLANS =
       new ClassValue<>() {

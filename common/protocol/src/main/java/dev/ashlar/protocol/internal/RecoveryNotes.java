@@ -5,8 +5,9 @@ import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The facts that a metadata backup lacks and that must outlive the masters. A few disks keep a
- * copy. Fields may only be appended.
+ * Changes that restoring a metadata backup must not forget: revocations, removed S3 keys and
+ * changed inodes. A few disks keep a copy, so they outlive the masters. Fields may only be
+ * appended.
  *
  * @param keys the ids of the present S3 keys, so that the next leader notices a removal
  * @param changes the inodes of pinned backups that have changed since

@@ -3,7 +3,7 @@ package dev.ashlar.protocol.message;
 import dev.ashlar.protocol.NodeType;
 import org.jspecify.annotations.NullMarked;
 
-/** The effect of each kind of change on attributes, for masters and for clients that predict it. */
+/** Computes an inode's {@link Attr} after a change. Masters and caching clients share this code. */
 @NullMarked
 public final class Attrs {
   public static final int SET_UID = 04000;

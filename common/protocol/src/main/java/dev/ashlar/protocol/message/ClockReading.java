@@ -3,8 +3,8 @@ package dev.ashlar.protocol.message;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The time as a leader measured it for the lock clock. Clients send {@link #NONE}, and the leader
- * replaces whatever they send.
+ * A leader's reading of the clocks, which advances the time by which snapshot locks expire. Clients
+ * send {@link #NONE}, and the leader replaces whatever they send.
  *
  * @param leader a random id of one term of leadership
  * @param monotonicMs comparable only between readings of one leader

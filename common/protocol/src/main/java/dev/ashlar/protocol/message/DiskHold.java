@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.message;
 
 /**
- * The leader's order not to format a blank path.
+ * The leader's order not to format a {@link BlankDisk}, whose disk may just be unmounted.
  *
  * @param disk the disk that was known at this path
  * @param needsOperator false if the hold ends by itself once enough other disks have reported

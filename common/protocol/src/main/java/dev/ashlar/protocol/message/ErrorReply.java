@@ -5,7 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import java.util.Objects;
 import java.util.stream.Stream;
 
-/** A failure without a reason; see {@link TypedError}. */
+/** The reply to a failed request: an error code and a message. {@link TypedError} adds a reason. */
 @Tag(1)
 public record ErrorReply(ErrorCode code, String detail) implements Failure {
   /** Starts the detail of a RETRY while the masters work through a large command in steps. */

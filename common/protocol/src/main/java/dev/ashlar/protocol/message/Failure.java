@@ -3,7 +3,7 @@ package dev.ashlar.protocol.message;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 
-/** The reply to a failed request, with or without a reason. */
+/** The reply to a failed request. Only {@link TypedError} has a machine-readable reason. */
 public sealed interface Failure extends Message permits ErrorReply, TypedError {
   ErrorCode code();
 

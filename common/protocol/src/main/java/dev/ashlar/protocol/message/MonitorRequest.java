@@ -3,7 +3,7 @@ package dev.ashlar.protocol.message;
 import java.time.Duration;
 import java.util.List;
 
-/** Requests that serve health and the web console. */
+/** Requests that report or query traffic and background jobs, for health and the web console. */
 public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /**
    * A chunk server's client traffic in bytes per second over the last {@code intervalMs}. Idle

@@ -2,7 +2,10 @@ package dev.ashlar.protocol.message;
 
 import org.jspecify.annotations.Nullable;
 
-/** Long polls: the leader answers when the awaited event occurs, or else after {@link #waitMs}. */
+/**
+ * Long polls for recalls, write leases, file locks and change events. The leader answers when the
+ * awaited event occurs, or else after {@link #waitMs}.
+ */
 public sealed interface PosixRequest extends MasterRequest.Posix {
   int waitMs();
 

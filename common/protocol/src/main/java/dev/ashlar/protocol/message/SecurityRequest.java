@@ -1,6 +1,9 @@
 package dev.ashlar.protocol.message;
 
-/** Requests about identities. Revocations are answered by {@link SecurityReply.Revocations}. */
+/**
+ * Requests to revoke certificates, rotate token keys and check the sender's rights. Those about
+ * revocations are answered by {@link SecurityReply.Revocations}.
+ */
 public sealed interface SecurityRequest extends MasterRequest.Security {
   /**
    * Revokes the certificates that were issued for a name so far. The reply lists only this name.

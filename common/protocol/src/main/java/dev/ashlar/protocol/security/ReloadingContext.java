@@ -12,7 +12,7 @@ import javax.net.ssl.SSLSessionContext;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 
-/** Delegates each call to the context of the current certificate. */
+/** An {@link SSLContext} that delegates to the current one, so renewed certificates take effect. */
 final class ReloadingContext extends SSLContext {
   ReloadingContext(Supplier<SSLContext> current) {
     super(new Delegate(current), current.get().getProvider(), Credentials.PROTOCOL);
