@@ -30,8 +30,8 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 
 /**
- * A cluster of counters, without servers or a store, that the master's placement code plans for.
- * Planned moves complete at once.
+ * An in-memory model of a cluster, for benchmarking the master's placement code without servers. It
+ * only counts the usage of disks, and planned moves complete at once.
  */
 final class ModelCluster implements ClusterView {
   private static final int MOVES_PER_ROUND = 1_000;

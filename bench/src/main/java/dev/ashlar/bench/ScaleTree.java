@@ -16,8 +16,8 @@ import java.util.SplittableRandom;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The files of {@link ScaleCase}: numbered, each with its own 100 bytes. A directory takes 100
- * chunks that the compactor leaves alone: 99 files have their own, and the rest share one.
+ * The numbered 100-byte files of {@link ScaleCase}. Each directory has 1,000 files in 100 chunks,
+ * which the compactor leaves alone: 99 files have a chunk each, and the rest share one pack.
  */
 @NullMarked
 final class ScaleTree {

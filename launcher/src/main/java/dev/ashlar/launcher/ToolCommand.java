@@ -6,7 +6,7 @@ import dev.ashlar.cli.Invocation;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
-/** The help entry of a command that the start script runs. */
+/** A help entry for a tool that {@code bin/ashlar} starts itself, outside this launcher. */
 record ToolCommand(String name, String summary) implements CliCommand {
   static final List<CliCommand> ALL =
       List.of(

@@ -24,7 +24,10 @@ import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Backs the metadata up onto the cluster's own disks, and keeps the disks' manifests current. */
+/**
+ * Periodically backs the metadata up onto the cluster's own disks. It also updates the manifest on
+ * each disk, which tells a recovery without masters where the backups are.
+ */
 @NullMarked
 public final class BackgroundBackup implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundBackup.class);

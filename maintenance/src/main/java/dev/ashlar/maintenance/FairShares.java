@@ -13,8 +13,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides turns among items by their paths. The entries of a directory get equal shares, however
- * many items are below each, so a tenant with thousands of items gets no more than its neighbor.
+ * A hierarchical round-robin scheduler for items that have paths. The entries of a directory get
+ * equal shares of the turns, so a tenant with thousands of items gets no more than its neighbor.
  * For one thread.
  */
 @NullMarked

@@ -25,9 +25,9 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes and removes the snapshots of all schedules. A name stands for a time slot, so a new primary
- * repeats none. A schedule acts on the inode of its directory; its path decides only its
- * {@linkplain FairShares share} of the turns.
+ * Takes scheduled snapshots and removes expired ones. Each is named after its time slot, so none is
+ * taken twice when this job moves to another process. A schedule acts on the inode of its
+ * directory; its path decides only its {@linkplain FairShares share} of this job's time.
  */
 @NullMarked
 public final class ScheduledSnapshots implements Job {

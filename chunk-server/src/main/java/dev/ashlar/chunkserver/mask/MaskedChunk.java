@@ -11,7 +11,10 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.stream.IntStream;
 
-/** The blocks of a chunk as the holder of a range token sees them. Offsets are within a block. */
+/**
+ * Presents a chunk to a reader whose token permits only some byte ranges ({@link RangeGrant}): all
+ * other bytes are masked, that is, read as zeros. Offsets are within a block.
+ */
 public final class MaskedChunk {
   private static final int SLICE = BlockLayout.SLICE_BYTES;
 

@@ -25,9 +25,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes a parity block of a masked chunk: reads any k stored blocks, decodes, masks the data and
- * encodes it again. All blocks are asked at once, because the reader has already met a slow or
- * missing one.
+ * Computes parity for a {@link MaskedChunk}, since stored parity would reveal the hidden bytes. It
+ * reads any k stored blocks, decodes them, zeroes the hidden bytes and encodes again. All blocks
+ * are requested at once, because the reader has already met a slow or missing one.
  *
  * @param token opens the whole chunk, and never leaves the servers
  */

@@ -26,8 +26,8 @@ import java.util.function.Consumer;
 
 /**
  * Serves reads of blocks. Small ones are copied, on the event loop if they are cached. Large ones
- * use direct I/O or are sent from the page cache without a copy. Under a range token they are
- * masked. Thread-safe.
+ * use direct I/O or are sent from the page cache without a copy. If a token permits only some byte
+ * ranges, the other bytes read as zeros ({@link MaskedRead}). Thread-safe.
  */
 final class BlockReads {
   /**

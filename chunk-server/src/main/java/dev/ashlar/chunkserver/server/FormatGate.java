@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps one blank path from being formatted until the leader agrees. Only the masters remember that
- * a disk used to be there. Thread-safe.
+ * Delays formatting a missing or empty disk directory until the leader agrees. It may be the mount
+ * point of an unmounted disk, which only the masters would remember. Thread-safe.
  */
 final class FormatGate {
   private static final Logger LOG = LoggerFactory.getLogger(FormatGate.class);

@@ -16,7 +16,8 @@ import io.netty.buffer.PooledByteBufAllocator;
 import java.lang.foreign.MemorySegment;
 
 /**
- * A read under a range token, widened to whole slices.
+ * A block read whose token permits only some byte ranges of the chunk; see {@link MaskedChunk}. The
+ * read is widened to whole slices, the units that have a checksum.
  *
  * @param stored the same read with a token for the whole chunk
  */

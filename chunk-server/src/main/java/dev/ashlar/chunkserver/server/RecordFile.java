@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A file of one disk that holds a CRC32C (u32) and a record for the masters. Its methods block. */
+/**
+ * A small file in which a disk keeps a record for metadata recovery, such as the locations of the
+ * backups. It holds a CRC32C (u32), then the encoded record. Its methods block.
+ */
 @NullMarked
 final class RecordFile<T extends Record> {
   private static final Logger LOG = LoggerFactory.getLogger(RecordFile.class);

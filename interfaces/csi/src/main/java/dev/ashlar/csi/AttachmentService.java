@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** Gives each block volume to one node at a time. Shared directories need no attachment. */
+/** The CSI calls that attach a block volume to one node at a time. Directories need none. */
 record AttachmentService(Cluster cluster) {
   /** The key in the publish context that names the node. */
   static final String NODE = "node";

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The mapped volumes of this node, and their file systems. */
+/** Maps volumes to this node's block devices, and formats, mounts and grows them. */
 record BlockDevices(Cluster cluster, Mounter mounter) {
   private static final int BLKID_FOUND_NOTHING = 2;
   private static final Pattern STALE =

@@ -18,7 +18,7 @@ import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Block volumes. */
+/** Implements CSI volumes of the block kind as Ashlar volumes. */
 record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
 

@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * The driver's tables in a cluster, which are its only state.
+ * The CSI driver's only state: key-value tables ({@link Records}) stored in the Ashlar cluster.
  *
- * @param volumes by the key of a name: the id, the policy and the source, separated by spaces
- * @param snapshots by the key of a name: the id and the size
+ * @param volumes by {@link Id#key} of the name: its id, policy and source, separated by spaces
+ * @param snapshots by {@link Id#key} of the name: the id and the size
  * @param deleted the ids of volumes whose data stays until their last snapshot is deleted
  * @param attachments by the id of a block volume: its node
  * @param formatting the ids of block volumes on which mkfs has started, but may not have ended
- * @param nodes by the key of a name: that name
+ * @param nodes by {@link Id#key} of the name: that name
  */
 record Cluster(
     AshlarFileSystem fs,

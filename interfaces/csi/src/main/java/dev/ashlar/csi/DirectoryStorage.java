@@ -18,7 +18,7 @@ import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Shared directories, whose size is their quota. */
+/** Implements CSI volumes as directories that nodes can share. A quota sets their size. */
 record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   private static final String READY = ClusterDirectories.CSI_CLAIMS;
   private static final String UNFINISHED = Records.ROOT + "/unfinished";

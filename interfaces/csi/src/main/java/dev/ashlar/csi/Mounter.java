@@ -14,8 +14,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Runs the commands that start background processes. Volumes fail when those processes end, so in a
- * container the commands run in a {@link #remote} process that is not restarted with the plugin.
+ * Runs the {@code ashlar} commands that mount directories and map volumes. They start background
+ * processes without which the volumes fail, so in a container the commands run in a {@link #remote}
+ * process that is not restarted with the plugin.
  */
 @FunctionalInterface
 interface Mounter {

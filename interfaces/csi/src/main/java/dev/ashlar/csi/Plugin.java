@@ -8,7 +8,7 @@ import dev.ashlar.csi.v1.ProbeResponse;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Puts the services of the driver together, and describes them. */
+/** Registers the driver's gRPC services, and answers the CSI identity and capability calls. */
 final class Plugin {
   static final String NAME = "csi.ashlar.dev";
 

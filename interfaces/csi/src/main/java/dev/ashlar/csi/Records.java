@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A table in the cluster. Each record is a symbolic link, so it appears atomically, never changes,
- * and needs no space on a disk.
+ * A key-value table of the CSI driver, stored as a directory in the cluster. Each record is a
+ * symbolic link, so it appears atomically, never changes, and needs no space on a disk.
  */
 record Records(AshlarFileSystem fs, String table) {
   static final String ROOT = ClusterDirectories.CSI;
@@ -33,7 +33,7 @@ record Records(AshlarFileSystem fs, String table) {
             () -> fs.readlink(fs.resolve(path, false).attr().inode()), ErrorCode.NOT_FOUND));
   }
 
-  /** Returns the value that the record has now. */
+  /** Returns the stored value: the given one, unless the key already existed. */
   String putIfAbsent(String key, String value) throws AshlarException {
     try {
       var _ = fs.symlink(fs.mkdirs(directory(), 0755).inode(), key, value);
@@ -58,7 +58,7 @@ record Records(AshlarFileSystem fs, String table) {
     }
   }
 
-  /** The first keys after one, in their order. */
+  /** Returns up to {@code limit} keys that follow {@code after}, in order. */
   List<String> keys(String after, int limit) throws AshlarException {
     Attr found = find(fs, directory()).orElse(null);
     return found == null

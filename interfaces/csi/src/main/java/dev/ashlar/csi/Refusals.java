@@ -7,7 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 
-/** The errors that the standard prescribes. */
+/** Builds the gRPC errors that the CSI specification prescribes, also from Ashlar's errors. */
 final class Refusals {
   private Refusals() {}
 

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Checks and interprets what a request asks of a volume. */
+/** Validates and interprets the parameters, capabilities and capacity of CSI requests. */
 final class Requirements {
   static final List<String> FILE_SYSTEMS = List.of("ext4", "xfs");
   private static final long DEFAULT_BYTES = 1L << 30;

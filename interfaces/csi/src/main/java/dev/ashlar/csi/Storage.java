@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
-/** The data of one kind of volume. Every change can be repeated after a crash. */
+/** The backend of one kind of CSI volume, block or directory. Every change is idempotent. */
 interface Storage {
   /** Empty if the volume does not exist. A directory without a quota has 0. */
   OptionalLong size(Id volume) throws IOException;

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.hadoop.util.Shell;
 
-/** Maps between names and numbers with a database of this host. Thread-safe. */
+/** Maps user and group names to numeric ids and back, with this host's getent. Thread-safe. */
 final class Accounts {
   static final Accounts USERS = new Accounts("passwd");
   static final Accounts GROUPS = new Accounts("group");
@@ -28,7 +28,7 @@ final class Accounts {
     this.database = database;
   }
 
-  /** The number itself if it has no name. */
+  /** Returns the name of an id, or the id in decimal if it has none. */
   String name(int id) {
     String number = Integer.toUnsignedString(id);
     List<String> entry = entry(number);

@@ -22,7 +22,7 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.io.MultipleIOException;
 
-/** Changes the content of files, with one writer for each. Thread-safe. */
+/** Implements Hadoop's create, append, truncate and concat, one writer per file. Thread-safe. */
 final class Content implements Closeable {
   /** The attempts to create a file while other clients are creating it too. */
   private static final int MAX_ATTEMPTS = 20;

@@ -14,7 +14,7 @@ import org.apache.hadoop.fs.RemoteIterator;
 import org.apache.hadoop.fs.XAttrSetFlag;
 import org.jspecify.annotations.Nullable;
 
-/** The same file system for {@code FileContext}. */
+/** Adapts {@link HadoopFileSystem} to Hadoop's {@code FileContext} API. */
 public final class HadoopAbstractFileSystem extends DelegateToFileSystem {
   /** Hadoop calls this by reflection. */
   public HadoopAbstractFileSystem(URI uri, Configuration conf)

@@ -8,8 +8,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Makes the kernel forget each ACL, or its absence, soon after reading it. ACLs have no time to
- * live there, and a lookup under a new name renews the attributes but keeps the ACL. Thread-safe.
+ * Expires the kernel's cached ACL of an inode, or its absence, soon after it is read. The kernel
+ * has no timeout for ACLs, and keeps them even when a lookup renews the attributes. Thread-safe.
  */
 final class AclExpiry {
   /** Delays by 100 ms. With the library's 400 ms of caching, that adds up to {@link Inodes#TTL}. */

@@ -11,9 +11,9 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last attributes that the kernel got for each inode. They answer for a removed one that is
- * still in use: the masters keep only regular files, and the kernel does not tell when it opens a
- * FIFO, a device or a path. Thread-safe.
+ * Remembers the attributes last sent to the kernel, so that stat still works on a removed inode
+ * that is in use. The masters keep only regular files after removal, and the kernel does not report
+ * when it opens a FIFO, a device or a path. Thread-safe.
  */
 final class LastAttributes {
   private static final int MAX_INODES = 65_536;

@@ -17,7 +17,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extended attributes.
+ * Implements the FUSE operations on extended attributes, including POSIX ACLs.
  *
  * @param acls whether the cluster stores access control lists, and the kernel enforces them
  */
@@ -43,7 +43,7 @@ record MountXattrs(
     return name;
   }
 
-  /** The mode to ask for. The masters limit it by a default ACL, which replaces the umask. */
+  /** The mode for a new node. The umask is ignored if the masters will apply a default ACL. */
   int permissions(NewNode node) throws AshlarException {
     boolean inherits =
         acls

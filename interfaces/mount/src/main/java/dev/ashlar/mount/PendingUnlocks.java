@@ -8,8 +8,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Running unlocks of closed files. close(2) does not wait for them, so later lock requests do.
- * Thread-safe.
+ * Makes a lock request wait until the locks of files just closed on this mount are released. That
+ * happens asynchronously, after close(2) has returned. Thread-safe.
  */
 final class PendingUnlocks {
   /** Closed when the unlock has ended. */

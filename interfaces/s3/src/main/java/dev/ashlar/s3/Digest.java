@@ -18,10 +18,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What S3 reports about the content of an object or a part.
+ * The ETag and checksum of an object or a part, stored in an extended attribute of its file.
  *
- * <p>The masters remove the stored form when the content changes. It also has the file's size and
- * time, because programs copy extended attributes to other content.
+ * <p>The masters remove the attribute when the content changes. It also records the file's size and
+ * modification time, to detect an attribute that a program has copied to another file.
  *
  * @param etag without quotes
  * @param upload the multipart upload that made the object; empty for none

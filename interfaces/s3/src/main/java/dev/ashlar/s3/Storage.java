@@ -21,7 +21,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The cluster, as the operations of a gateway see it. */
+/** The gateway's cluster client and its root directory, with helpers that operations share. */
 record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
   private static final int PARALLEL_COMMANDS = 16;
 

@@ -9,7 +9,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** An object or a part, as the masters returned it. */
+/** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
 record StoredObject(ObjectReply.Node node, Digest digest) {
   static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
   static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS);

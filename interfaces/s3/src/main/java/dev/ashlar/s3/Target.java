@@ -18,7 +18,7 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * A key that is about to get a new object.
+ * Commits a new object under the key of a request, with S3's conditional write semantics.
  *
  * <p>The preconditions are checked against the present object. The commit then requires that very
  * version, or that there is still none, so the masters decide between racing requests.
@@ -53,7 +53,7 @@ final class Target {
     return now;
   }
 
-  /** Fails if the tree has no place for the key. */
+  /** Looks up the key, and fails if it conflicts with an existing file or directory. */
   static ObjectReply.Found findFree(Storage storage, Request request, List<String> xattrs)
       throws IOException {
     ObjectReply.Found found = storage.find(request.bucket(), request.key(), xattrs);

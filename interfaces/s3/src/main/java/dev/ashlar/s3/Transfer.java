@@ -5,8 +5,8 @@ import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
 /**
- * Reads an object in steps. A step holds a slot and read-ahead memory, so it is only as large as
- * the receiver takes in half a second.
+ * Streams an object to a receiver in steps. A step holds read-ahead memory and one of the gateway's
+ * limited {@link Slots}, so it is only as large as the receiver accepts in half a second.
  */
 final class Transfer {
   /** A step of this size needs no slot. */

@@ -24,7 +24,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** The directory of volume logs, and the extended attributes on them. */
+/** Finds the log files of volumes and snapshots by name, and manages their extended attributes. */
 final class Catalog {
   static final String DIRECTORY = VolumeFiles.DIRECTORY;
   static final int FILE_MODE = 0600;

@@ -19,10 +19,10 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a volume without its lease, from a pinned version, which the writer's cleaner cannot punch.
- * A result is returned only after a check of the log's version that began after the query, so it
- * includes every write that was durable by then. While the log is unchanged, the query runs first,
- * so that it can share a concurrent check. Thread-safe.
+ * Reads a volume that another process may be writing, without taking its lease. It reads a pinned
+ * version of the log, whose data the writer's cleaner cannot free. A result is returned only after
+ * a check of the log's version that began after the query, so it includes every write durable by
+ * then. While the log is unchanged, the query runs first, to share a concurrent check. Thread-safe.
  */
 final class FollowingVolume {
   /** A pin keeps garbage from being freed, so an idle reader releases it. */

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A device of a {@link VolumeHost}, with its connections and their registration. Thread-safe. */
+/** One volume that a gateway has open, shared by its client connections. Thread-safe. */
 final class HostedVolume {
   private static final Logger LOG = LoggerFactory.getLogger(HostedVolume.class);
   private static final long POLL_NS = 1_000_000_000;

@@ -18,8 +18,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.IntStream;
 
 /**
- * The bytes of one version of a log that the masters know to be lost. The client tries for seconds
- * before it fails a read, which is too slow for a search through a damaged log. Thread-safe.
+ * Caches the ranges of one version of a volume's log that the masters know to be lost, so that
+ * reads of them fail at once. The client would retry each for seconds. Thread-safe.
  */
 final class KnownLosses {
   private static final long WINDOW_BYTES = 32 << 20;

@@ -16,7 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A volume that holds its lease only while clients write it. Thread-safe.
+ * A volume that several gateways can serve, because each holds the write lease only while its
+ * clients write. Otherwise it reads through a {@link FollowingVolume}. Thread-safe.
  *
  * <pre>
  * following --first write--> writing --the last client that wrote leaves--> following

@@ -3,7 +3,7 @@ package dev.ashlar.volume;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 
-/** A temporary name for a log, removed unless the log is published. */
+/** A temporary name for a new volume log. Closing deletes the file unless it was published. */
 final class UnfinishedLog implements AutoCloseable {
   final String name;
   final long directory;

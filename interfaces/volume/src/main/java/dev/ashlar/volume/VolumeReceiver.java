@@ -16,9 +16,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Receives one snapshot of a volume into a clone of its base, which has the name of a marker
- * snapshot. At the end, a clone of that replaces the volume, and the marker gets the name of the
- * snapshot. Until then the volume is unchanged.
+ * Receives one replicated snapshot of a volume. The changes go into a clone of the base snapshot,
+ * kept under a reserved snapshot name, the marker. At the end, a clone of the marker replaces the
+ * volume, and the marker is renamed to the received snapshot. Until then the volume is unchanged.
  */
 final class VolumeReceiver implements Replica.Receiver {
   /** On the marker: the transfer, and the offset below which all of it is durable. */
@@ -70,7 +70,7 @@ final class VolumeReceiver implements Replica.Receiver {
     }
   }
 
-  /** How far an interrupted transfer has come. */
+  /** The position at which an interrupted transfer can resume. */
   static Optional<Position> position(VolumeReplica replica) throws AshlarException {
     Optional<Attr> marker = replica.catalog().find(replica.at(TreeReceiver.MARKER));
     return (marker.isEmpty()

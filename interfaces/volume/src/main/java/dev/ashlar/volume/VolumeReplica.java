@@ -30,8 +30,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A volume as one side of a replication. A snapshot's guid is in {@link Catalog#GUID} if it was
- * received, and otherwise derives from its inode.
+ * A volume as the source or target of replication. A guid identifies a snapshot on both sides: it
+ * is stored in {@link Catalog#GUID} for a received one, and otherwise derived from the inode.
  */
 record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer<String> notices)
     implements Replica {

@@ -4,8 +4,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Identifies one use of a log by a process. Stored as {@code ID[:DETAIL] PROCESS}; older releases
- * compare the whole text and show the part after the first space.
+ * Identifies the latest writer of a volume, in an extended attribute of its log file. Stored as
+ * {@code ID[:DETAIL] PROCESS}; older releases compare the whole text and show only PROCESS.
  *
  * @param id random
  * @param detail for a gateway its {@link GatewayEndpoint}; for the background cleaner the id of the

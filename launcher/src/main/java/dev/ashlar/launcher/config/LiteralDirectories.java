@@ -14,8 +14,8 @@ import java.util.Properties;
 import java.util.function.Predicate;
 
 /**
- * Finds data in directories whose names come from reading a line as a plain Java property, such as
- * {@code /d/a # ssd}. Earlier versions created them, and the current syntax must not abandon them.
+ * Keeps an upgraded server from abandoning its data. Earlier versions read configuration lines as
+ * plain Java properties, and so created directories with literal names like {@code /d/a # ssd}.
  */
 public final class LiteralDirectories {
   /** Each directory, with the configuration line that names it. */

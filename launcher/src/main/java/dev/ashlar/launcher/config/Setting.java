@@ -4,7 +4,7 @@ import dev.ashlar.cli.UsageException;
 import java.util.function.Function;
 
 /**
- * One value, or one item of a list.
+ * One value or list item of a server's configuration, with the place that it came from.
  *
  * @param where names it in errors: a flag, or file, line and key
  */

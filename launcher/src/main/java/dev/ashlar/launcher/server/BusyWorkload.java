@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a trial cluster look like one in use. {@link #prepare} stores a volume, a quota, a snapshot
- * and a backup pin. The {@linkplain #addClients clients} are a maintenance job, so they need no
- * process of their own and return after a failover.
+ * Implements {@code ashlar up --busy}, which makes a local cluster look like one in use. {@link
+ * #prepare} stores a volume, a quota, a snapshot and a backup pin. The {@linkplain #addClients
+ * clients} are a maintenance job, so they need no process of their own and survive a failover.
  */
 @NullMarked
 public final class BusyWorkload {

@@ -24,8 +24,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The disks that really hold each block of some chunks, read from the running stores. This is the
- * reference for the leader's claims: it ignores placement groups and tries every loss.
+ * Checks the fault tolerance that the leader reports. It reads which disks really hold each block
+ * of some chunks, ignoring placement groups, and tries every loss that is claimed to be safe.
  */
 final class BlockCensus {
   private final List<Disk> disks = new ArrayList<>();

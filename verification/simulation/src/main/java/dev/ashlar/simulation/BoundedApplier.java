@@ -16,8 +16,8 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 
 /**
- * Applies commands with a given budget, and checks that none reads or writes more rows than that
- * budget and its own size allow.
+ * Checks that the master does bounded work per Raft log entry. It applies each command under a
+ * given work budget, and fails if it touches more rows than the budget and its own size allow.
  */
 final class BoundedApplier implements LogApplier {
   private static final int ROWS_PER_UNIT = 48;

@@ -7,8 +7,8 @@ import dev.ashlar.protocol.message.Attr;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Multiplies depth, files and snapshots, so that {@link BoundedApplier} sees a walk that the budget
- * does not count. Leaves nothing behind.
+ * Builds a deep tree with many files and snapshots, so that {@link BoundedApplier} catches any tree
+ * walk that the master does not charge to its work budget. Removes the tree afterwards.
  */
 @NullMarked
 final class DeepTreeDrill {

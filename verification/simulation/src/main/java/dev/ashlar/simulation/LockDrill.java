@@ -8,9 +8,8 @@ import java.util.Random;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Moves the wall clocks of leaders by up to ten years, and kills leaders, while a snapshot is
- * locked. The chunk servers know the time, so the lock must last its whole term, and end soon after
- * it.
+ * Checks that a snapshot lock lasts its whole term, and ends soon after, while leaders are killed
+ * and their wall clocks jump by up to ten years. The chunk servers keep the correct time.
  */
 @NullMarked
 record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Random random) {

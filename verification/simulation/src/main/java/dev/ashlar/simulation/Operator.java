@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Drains hardware and announces maintenance, through the same requests as the command line. */
+/** A simulated administrator who drains disks and servers, and announces maintenance. */
 final class Operator {
   private static final long S = 1_000_000_000L;
 

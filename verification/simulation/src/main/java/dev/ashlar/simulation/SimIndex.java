@@ -9,7 +9,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The index of a disk. Each commit is a checkpoint, which survives a power cut. */
+/** An in-memory stand-in for a disk's LMDB index. Each commit survives a power cut. */
 final class SimIndex implements OrderedStore {
   private static final byte[] GONE = new byte[0];
 

@@ -4,7 +4,7 @@ import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Varies the settings of a test. */
+/** Copies a Java record with one component changed, so that tests can vary settings. */
 public final class Records {
   private Records() {}
 

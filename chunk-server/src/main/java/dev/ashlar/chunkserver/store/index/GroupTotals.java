@@ -9,8 +9,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Number and digest of the sealed blocks of each placement group. Changed by the disk's thread,
- * read by any.
+ * The count and digest of a disk's sealed blocks per placement group, for block reports. Only the
+ * disk's thread changes them; any thread may read them.
  */
 public final class GroupTotals {
   private final Map<Long, GroupDigest> groups = new ConcurrentHashMap<>();

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** A client with short timeouts that connects on first use. Thread-safe. */
+/** Fetches cluster state for metrics and the console, with short timeouts. Thread-safe. */
 public final class ClusterReader implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final long MEMORY_BYTES = 16 << 20;

@@ -16,7 +16,7 @@ import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.EnumSet;
 
-/** A FUSE file system with one uncached file of a fixed size. */
+/** A FUSE file system whose one uncached, fixed-size file backs a {@link LoopDriver} device. */
 record DiskFile(String name, LoopDriver.Disk disk, long size)
     implements NameOperations, AttributeOperations, FileOperations {
   private static final long FILE = FuseFileSystem.ROOT + 1;

@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A block device of this machine. The kernel keeps the label that it was created with, so no record
- * of device names can become stale.
+ * An NBD or loop device of this machine. It is found by the label that it was created with, which
+ * the kernel keeps in sysfs, so there is no record of device names that could become stale.
  */
 public record LocalDevice(Driver driver, int index) {
   public static final int SECTOR_BYTES = 512;

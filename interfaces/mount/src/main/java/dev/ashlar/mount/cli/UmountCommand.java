@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.apache.commons.cli.Options;
 
-/** {@code ashlar umount}: needs neither the cluster nor the mount's process. */
+/** {@code ashlar umount}: unmounts, even if the cluster or the mount's process is down. */
 public final class UmountCommand extends DescribedCommand {
   public UmountCommand() {
     super(

@@ -11,7 +11,7 @@ import dev.ashlar.s3.wire.S3Exception;
 import java.util.HexFormat;
 
 /**
- * A signature that has been verified. Those of the payload's chunks continue from it.
+ * A verified SigV4 signature. In a chunked upload, each chunk's signature chains from the last.
  *
  * @param time as the request gives it
  */

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Optional;
 
-/** {@code volume salvage}. */
+/** {@code volume salvage}: discards the lost data of a volume, and makes it writable again. */
 final class SalvageAction {
   static final VolumeAction ACTION =
       VolumeAction.of(

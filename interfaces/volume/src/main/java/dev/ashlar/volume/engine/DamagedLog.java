@@ -12,8 +12,8 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A partly lost log. An earlier state of a volume can refer to segments that a lost checkpoint has
- * punched out, so this class reports holes as lost instead of reading zeros.
+ * Reads a partly lost volume log for recovery. An older state may refer to segments that were freed
+ * by a checkpoint that is now lost, so reading a freed segment fails instead of returning zeros.
  */
 public final class DamagedLog implements LogSource {
   private final LogSource log;

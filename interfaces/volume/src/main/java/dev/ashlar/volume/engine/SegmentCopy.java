@@ -58,7 +58,7 @@ final class SegmentCopy {
     return unscannedEnd <= segment && batches.isEmpty();
   }
 
-  /** Returns the number of blocks that this step has gained. */
+  /** Runs one step, and returns the net number of log blocks that it makes reclaimable. */
   long step() throws AshlarException {
     try {
 

@@ -6,7 +6,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Payload blocks and their footer, in memory until they are durable. Immutable once sealed. */
+/**
+ * The unit of appending to a volume's log: payload blocks, followed by a {@link Footer} that lists
+ * their entries. It stays in memory until it is durable, and is immutable once sealed.
+ */
 final class Batch {
   final long start;
   final List<LogEntry> entries = new ArrayList<>();

@@ -3,7 +3,7 @@ package dev.ashlar.volume.log;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 
-/** The unit of volume addresses ("block") and of log offsets ("position"). */
+/** The 4 KiB block: the unit of volume addresses ("block") and of log offsets ("position"). */
 public final class Blocks {
   public static final int BLOCK_BYTES = 4096;
 

@@ -20,7 +20,8 @@ import java.util.zip.CRC32C;
  *
  * @param position where this footer is; the payloads of its entries lie directly before it
  * @param previous position of the preceding footer, or -1
- * @param checkpoint start of the batch in which the latest complete manifest begins
+ * @param checkpoint start of the batch in which the latest complete manifest begins. A manifest
+ *     holds the location of the block map's root and the segment table
  * @param mappedBlocks volume blocks that hold data
  * @param logBlocks blocks of the log that have not been punched out
  */

@@ -4,7 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import java.nio.ByteBuffer;
 
 /**
- * One operation of a batch.
+ * One operation in a volume's log, as listed in the {@link Footer} of its batch.
  *
  * @param level tree level of a map page, otherwise 0
  * @param block first volume block; for a map page, a block in the range that it covers

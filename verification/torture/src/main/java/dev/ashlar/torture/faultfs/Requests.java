@@ -24,7 +24,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Answers the kernel's requests. The handle of a file is its node id. */
+/** Implements the FUSE operations of a {@link FaultFs}. A file's handle is its node id. */
 record Requests(DirectoryTree names, Contents contents, Faults faults, Path lower)
     implements NameOperations, AttributeOperations, DirectoryOperations, FileOperations {
   private static final int READERS = 5;
