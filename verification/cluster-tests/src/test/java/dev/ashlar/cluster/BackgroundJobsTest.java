@@ -126,12 +126,15 @@ class BackgroundJobsTest {
                 null,
                 Duration.ofHours(1),
                 Duration.ZERO))) {
-      put(fs, "/narrow");
+      // A file of one cell might not need the absent server.
+      FixtureFiles.put(fs, "narrow", FixtureFiles.bytes(1, 1 << 20), "");
       InProcessCluster.await(
           "the job to see the chunk",
           () ->
               reencoder()
-                  .filter(job -> job.progress().contains(new JobStatus.Count("chunks_left", 1)))
+                  .filter(job ->
+                      job.progress().stream()
+                          .anyMatch(c -> c.name().equals("chunks_left") && c.value() > 0))
                   .isPresent());
       long rounds = reencoder().orElseThrow().rounds();
       InProcessCluster.await(

@@ -42,10 +42,16 @@ class PlantsTest {
         continue;
       }
       List<Path> roots = new ArrayList<>(List.of(Path.of(test.group(1), "src", "test")));
-if (test.group(1).endsWith("cluster-tests")) { roots.addAll(List.of(Path.of("interfaces/mount/src/it"), Path.of("interfaces/s3/src/it"))); }
-boolean found = false;
-for (Path root : roots) { try (Stream<Path> sources = Files.walk(SourceTree.ROOT.resolve(root))) { found |= sources.anyMatch(p -> p.endsWith(test.group(2) + ".java")); } }
-assertTrue(found, patch::toString);
+      if (test.group(1).endsWith("cluster-tests")) {
+        roots.addAll(List.of(Path.of("interfaces/mount/src/it"), Path.of("interfaces/s3/src/it")));
+      }
+      boolean found = false;
+      for (Path root : roots) {
+        try (Stream<Path> sources = Files.walk(SourceTree.ROOT.resolve(root))) {
+          found |= sources.anyMatch(p -> p.endsWith(test.group(2) + ".java"));
+        }
+      }
+      assertTrue(found, patch::toString);
     }
   }
 
