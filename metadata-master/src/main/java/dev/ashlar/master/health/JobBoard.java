@@ -29,6 +29,7 @@ public final class JobBoard {
   /** The shares rotate, because a process may reach the leader but not the chunk servers. */
   private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
 
+  private static final Duration MIN_HANDOVER_DELAY = Duration.ofMinutes(5);
   private static final int MAX_SENDERS = 64;
   private static final int MAX_JOBS_PER_SENDER = 16;
   private static final int MAX_COUNTS = 8;
@@ -49,6 +50,9 @@ public final class JobBoard {
   private final SequencedMap<String, Received> workers = new LinkedHashMap<>();
   private final SequencedMap<String, Received> gateways = new LinkedHashMap<>();
   private String primary;
+  private boolean primaryFails;
+  private long primaryStateSinceNs;
+  private long handoverDelayNs = MIN_HANDOVER_DELAY.toNanos();
 
   /** The last report of a primary, which is shown while all processes are silent. */
   private List<ReportJob> primaryJobs = List.of();
@@ -82,7 +86,8 @@ public final class JobBoard {
 
   /**
    * Records a process's heartbeat and returns its share. The primary starts as the leader's own
-   * process, and changes only if it falls silent, so a crash-looping one cannot take the jobs back.
+   * process, and stays until it falls silent or keeps failing, so a crash-looping one cannot take
+   * the jobs back.
    */
   public synchronized Share checkIn(CheckIn worker) {
     String name = name(worker.master());
@@ -98,10 +103,23 @@ public final class JobBoard {
     }
     if (name.equals(primary)) {
       primaryJobs = jobs.stream().map(job -> new ReportJob(job.status(), List.of())).toList();
+      handOverIfFailing(jobs.stream().anyMatch(job -> !job.failures().isEmpty()), live);
     }
     long turn = (checkedInNs - startNs) / SHARE_ROTATION.toNanos();
     return new Share(
         name.equals(primary), Math.floorMod(live.indexOf(name) + turn, live.size()), live.size());
+  }
+
+  /** The jobs may fail everywhere, so the delay doubles until a primary stays healthy that long. */
+  private void handOverIfFailing(boolean fails, List<String> live) {
+    if (fails != primaryFails) {
+      primaryFails = fails;
+      primaryStateSinceNs = checkedInNs;
+    } else if (checkedInNs - primaryStateSinceNs > handoverDelayNs && live.size() > 1) {
+      primary = fails ? live.get((live.indexOf(primary) + 1) % live.size()) : primary;
+      handoverDelayNs = fails ? 2 * handoverDelayNs : MIN_HANDOVER_DELAY.toNanos();
+      primaryStateSinceNs = checkedInNs;
+    }
   }
 
   /** The jobs of other processes first, then the duties. */

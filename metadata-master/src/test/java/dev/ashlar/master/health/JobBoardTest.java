@@ -14,12 +14,15 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import java.lang.reflect.Proxy;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** How the leader assigns maintenance jobs to workers, and tracks their failures. */
 class JobBoardTest {
   private long seconds = 1;
+  private String primary = "m2";
 
   /** The board uses only the clocks. */
   private final World world =
@@ -46,7 +49,7 @@ class JobBoardTest {
   }
 
   @Test
-  void primaryChangesOnlyWhenItFallsSilent() {
+  void primaryChangesWhenItFallsSilent() {
     assertEquals(new Share(false, 0, 1), checkIn("m1"));
     assertEquals(new Share(true, 1, 2), checkIn("m2"));
     assertEquals(new Share(false, 2, 3), checkIn("m3"));
@@ -55,6 +58,44 @@ class JobBoardTest {
     assertEquals(new Share(false, 1, 2), checkIn("m3"));
     assertEquals(new Share(false, 1, 3), checkIn("m2"));
     assertEquals(new Share(true, 0, 3), checkIn("m1"));
+  }
+
+  /** Returns the new primaries by the minute in which they took over. */
+  private Map<Integer, String> handovers(int minutes, String... broken) {
+    Map<Integer, String> handovers = new HashMap<>();
+    for (int second = 0; second < 60 * minutes; second++, seconds++) {
+      for (String master : List.of("m1", "m2", "m3")) {
+        boolean fails = master.equals(primary) && List.of(broken).contains(master);
+        Share share = fails ? checkIn(master, failing("backup")) : checkIn(master);
+        if (share.primary() && !master.equals(primary)) {
+          primary = master;
+          handovers.put(second / 60, master);
+        }
+      }
+    }
+    return handovers;
+  }
+
+  @Test
+  void primaryChangesWhenItsJobsKeepFailing() {
+    assertEquals(Map.of(), handovers(4, "m2"));
+    assertEquals(Map.of(), handovers(1));
+    assertEquals(Map.of(5, "m3"), handovers(60, "m2"));
+  }
+
+  @Test
+  void handoversBackOffWhileJobsFailEverywhere() {
+    assertEquals(Map.of(5, "m3", 15, "m1", 35, "m2", 75, "m3"), handovers(80, "m1", "m2", "m3"));
+    assertEquals(Map.of(), handovers(81));
+    assertEquals(Map.of(5, "m1"), handovers(6, "m3"));
+  }
+
+  @Test
+  void soleWorkerStaysPrimaryUntilAnotherChecksIn() {
+    for (; seconds < 3_600; seconds++) {
+      assertTrue(checkIn("m2", failing("backup")).primary());
+    }
+    assertEquals(Map.of(0, "m1"), handovers(1, "m2"));
   }
 
   @Test
