@@ -66,6 +66,7 @@ public final class Worker implements AutoCloseable {
   private final Settings settings;
   private final List<Slot> slots = new CopyOnWriteArrayList<>();
   private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private final JobRunner checkInBugs = new JobRunner("check-in", "", RealWorld.INSTANCE);
   private Assignment assignment = UNASSIGNED;
   private long assignedNs;
   private volatile boolean closed;
@@ -116,13 +117,20 @@ public final class Worker implements AutoCloseable {
                 .toList();
         CheckIn request = new CheckIn(settings.master, jobs, settings.backupEvery.toMillis());
         assign(files.admin().monitor(request, Assignment.class), askedNs);
+        checkInBugs.reset();
         Thread.sleep(CHECK_IN_INTERVAL);
       }
-    } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
+    } catch (AshlarException e) {
       LOG.debug("Cannot check in with the leader, will retry: {}", e.toString());
-      if (e instanceof AshlarException known && known.code() == ErrorCode.UNSUPPORTED_VERSION) {
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
         Thread.sleep(OLD_LEADER_RETRY);
       }
+    } catch (RuntimeException | VirtualMachineError | LinkageError e) {
+      var _ =
+          closed
+              || checkInBugs.run(() -> {
+                throw e;
+              });
     }
   }
 

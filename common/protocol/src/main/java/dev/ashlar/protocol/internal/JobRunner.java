@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -44,6 +45,7 @@ public final class JobRunner {
   private final String runner;
   private final World world;
   private final Map<String, Long> failingSinceNs = new HashMap<>();
+  private final Set<Class<?>> loggedBugs = new HashSet<>();
   private Job current = () -> {};
   private boolean running;
   private long rounds;
@@ -92,6 +94,7 @@ public final class JobRunner {
   public synchronized void reset() {
     current = () -> {};
     failingSinceNs.clear();
+    loggedBugs.clear();
     rounds = 0;
     lastSuccessMs = 0;
     lastErrorMs = 0;
@@ -131,12 +134,12 @@ public final class JobRunner {
     failingSinceNs.keySet().retainAll(failures.keySet());
     if (failures.isEmpty()) {
       lastSuccessMs = world.wallMs();
+      loggedBugs.clear();
       lastingFailures = List.of();
       return;
     }
     lastErrorMs = world.wallMs();
     long nowNs = world.nanoTime();
-    List<String> lasted = lastingFailures;
     List<String> lasting = new ArrayList<>();
     new TreeMap<String, Throwable>(failures)
         .forEach((item, e) -> {
@@ -153,7 +156,7 @@ public final class JobRunner {
                   + ": "
                   + printable(expected ? String.valueOf(e.getMessage()) : "unexpected error: " + e);
           Long sinceNs = failingSinceNs.putIfAbsent(item, nowNs);
-          if (sinceNs == null || (!expected && !lasted.contains(lastError))) {
+          if ((!expected && loggedBugs.add(e.getClass())) || sinceNs == null) {
             LOG.atLevel(temporary ? Level.INFO : expected ? Level.WARN : Level.ERROR)
                 .setCause(expected ? null : e)
                 .log(lastError);
