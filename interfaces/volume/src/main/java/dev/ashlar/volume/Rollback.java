@@ -25,6 +25,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
     if (present == null) {
       renamer.requireFinished(name);
     }
+    boolean kept = false;
     try (LeasedLog old =
             present == NodeType.FILE ? attacher.lease(name, Attacher.DETACH_WAIT) : null;
         UnfinishedLog file = new UnfinishedLog(catalog, name);
@@ -41,6 +42,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
         }
         if (safety != null) {
           volumes.snapshot(safety);
+          kept = true;
         }
         old.checkLease();
       } else if (present == NodeType.DIRECTORY) {
@@ -53,7 +55,10 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
             false);
       }
       file.publish(name, present != null);
-      return old != null && safety != null;
+      return kept;
+    } catch (AshlarException e) {
+      String message = e.getMessage() + "; the snapshot " + safety + " has the state before";
+      throw kept ? new AshlarException(e.code(), message, e) : e;
     }
   }
 

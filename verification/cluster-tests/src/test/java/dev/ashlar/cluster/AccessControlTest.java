@@ -423,6 +423,7 @@ class AccessControlTest {
         "volume import " + image + " db",
         "volume snapshot db@one",
         "volume resize db 2M",
+        "volume snapshot restore db@one",
         "volume rollback db@one",
         "volume info db");
     run(admin.credentials(), "volume clone db@one other");

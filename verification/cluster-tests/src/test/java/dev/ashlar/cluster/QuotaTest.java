@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -26,9 +28,12 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -179,6 +184,58 @@ class QuotaTest {
       List<TreeReply.Snapshot> left = fs.snapshots().list(root);
       assertEquals(2, left.size()); // the safety snapshot stays: it may hold concurrent writes
       fs.snapshots().delete(root, left.getLast().name());
+    }
+  }
+
+  private static Volumes volumes(AshlarFileSystem as) {
+    return new Volumes(as, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+  }
+
+  private static Credentials limitedTo(String volume) throws IOException {
+    return cluster.issue(PeerIdentity.of(volume, IdentityRole.CLIENT).withVolume(volume));
+  }
+
+  /** Creates a volume of 2 MiB, and returns its snapshot of 1 MiB. */
+  private static VolumeName grownVolume(Volumes volumes, String name) throws IOException {
+    VolumeName old = new VolumeName(name, "old");
+    volumes.create(old.withoutSnapshot(), MIB, "");
+    volumes.snapshot(old);
+    volumes.resize(old.withoutSnapshot(), 2 * MIB, false);
+    return old;
+  }
+
+  @Test
+  void volumeRestoreWorksWithVolumeCredentialsUnderAnExceededQuota() throws IOException {
+    try (AshlarFileSystem limited = cluster.connect(limitedTo("db"))) {
+      Volumes volumes = volumes(limited);
+      VolumeName old = grownVolume(volumes, "db");
+      fs.quotas().set(Attr.ROOT, 1, 1);
+      assertQuotaExceeded(() -> mkdirs("/more"));
+      VolumeName safety = volumes.restore(old).orElseThrow();
+      assertEquals(2 * MIB, volumes.info(safety).sizeBytes());
+      assertEquals(MIB, volumes.info(old.withoutSnapshot()).sizeBytes());
+    } finally {
+      fs.quotas().set(Attr.ROOT, 0, 0);
+    }
+  }
+
+  @Test
+  void failedVolumeRestoreNamesItsSafetySnapshot() throws IOException {
+    try (InterceptedClient client =
+        new InterceptedClient(ClientConfig.of(cluster.address()), limitedTo("vm"))) {
+      Volumes volumes = volumes(client.files());
+      VolumeName old = grownVolume(volumes, "vm");
+      client.once(
+          Command.Rename.class, (_, _) -> InterceptedClient.failure(ErrorCode.NO_SPACE, "planted"));
+      AshlarException e = assertThrows(AshlarException.class, () -> volumes.restore(old));
+      VolumeName safety =
+          volumes.names().stream()
+              .filter(name -> name.snapshot().startsWith(Restorer.SAFETY_PREFIX))
+              .findAny()
+              .orElseThrow();
+      assertEquals(ErrorCode.NO_SPACE, e.code());
+      assertEquals("planted; the snapshot " + safety + " has the state before", e.getMessage());
+      assertEquals(2 * MIB, volumes.info(old.withoutSnapshot()).sizeBytes());
     }
   }
 
