@@ -30,13 +30,14 @@ public final class AtomicFile {
     rename(fresh, file);
   }
 
-  /** Replaces a file with a finished one that the caller has written in the same directory. */
+  /** Syncs a finished file or directory, and renames it within its file system. */
   public static void install(Path fresh, Path file) throws IOException {
     LocalFiles.sync(fresh);
     rename(fresh, file);
   }
 
-  private static void rename(Path fresh, Path file) throws IOException {
+  /** Renames a file or a directory whose content is durable already, and syncs the new parent. */
+  public static void rename(Path fresh, Path file) throws IOException {
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     LocalFiles.syncParent(file);
   }

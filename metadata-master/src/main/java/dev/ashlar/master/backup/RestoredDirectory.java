@@ -1,5 +1,6 @@
 package dev.ashlar.master.backup;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.snapshot.InitialSnapshot;
@@ -14,7 +15,6 @@ import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.stream.Stream;
 
@@ -80,9 +80,7 @@ public final class RestoredDirectory {
     } finally {
       LocalFiles.discard(scratch);
     }
-    LocalFiles.sync(partial);
-    Files.move(partial, dir.resolve(READY), StandardCopyOption.ATOMIC_MOVE);
-    LocalFiles.sync(dir);
+    AtomicFile.install(partial, dir.resolve(READY));
     LocalFiles.syncParent(dir);
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.master.store;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.lmdb.LmdbLibrary;
@@ -8,7 +9,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -297,9 +297,7 @@ public final class LmdbStore implements KeyValueStore {
         throw e;
       }
       Applied inside = positionIn(work);
-      LocalFiles.sync(work.resolve(DATA_FILE));
-      Files.move(work.resolve(DATA_FILE), file, StandardCopyOption.ATOMIC_MOVE);
-      LocalFiles.syncParent(file);
+      AtomicFile.install(work.resolve(DATA_FILE), file);
       return inside;
     } catch (IOException | LmdbException e) {
       throw new StoreException(
@@ -339,8 +337,7 @@ public final class LmdbStore implements KeyValueStore {
       Files.copy(file, fresh.resolve(DATA_FILE));
       LocalFiles.sync(fresh.resolve(DATA_FILE));
       LocalFiles.delete(dir);
-      Files.move(fresh, dir, StandardCopyOption.ATOMIC_MOVE);
-      LocalFiles.syncParent(dir);
+      AtomicFile.rename(fresh, dir);
       open();
     });
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft.log;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.store.EnvironmentFaults;
@@ -9,7 +10,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
@@ -213,7 +213,7 @@ public final class StartCheck {
     if (!Files.isRegularFile(next) || !matchesBackup(next)) {
       return false;
     }
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    AtomicFile.rename(next, file);
     return true;
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft.snapshot;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.log.DirectorySync;
 import dev.ashlar.master.raft.log.StartCheck;
@@ -9,7 +10,6 @@ import dev.ashlar.master.store.LmdbStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Objects;
 import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.util.MD5FileUtil;
@@ -36,7 +36,7 @@ public final class InitialSnapshot {
   public static void install(Path storage, RaftSetup setup) throws IOException {
     Path target = Objects.requireNonNull(StartCheck.current(setup).getParent());
     Files.createDirectories(Objects.requireNonNull(target.getParent()));
-    Files.move(storage, target, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.rename(storage, target);
     DirectorySync.sync(setup.dir(), target);
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft.snapshot;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.store.EnvironmentFaults;
 import java.io.IOException;
@@ -7,7 +8,6 @@ import java.io.OutputStream;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.DigestInputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -54,7 +54,7 @@ public final class SnapshotFiles {
     if (!Files.exists(dir)) {
       List<Path> old = replaced(dir);
       if (!old.isEmpty()) {
-        Files.move(old.getLast(), dir, StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(old.getLast(), dir);
       }
     }
   }
@@ -198,11 +198,7 @@ public final class SnapshotFiles {
   public static void setAside(Snapshot damaged) throws IOException {
     for (Path path : List.of(damaged.path, checksumOf(damaged.path))) {
       if (Files.exists(path)) {
-        Files.move(
-            path,
-            path.resolveSibling(SET_ASIDE + path.getFileName()),
-            StandardCopyOption.ATOMIC_MOVE,
-            StandardCopyOption.REPLACE_EXISTING);
+        AtomicFile.rename(path, path.resolveSibling(SET_ASIDE + path.getFileName()));
       }
     }
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft.snapshot;
 
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.raft.log.LogVerifier;
 import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
@@ -8,7 +9,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.ratis.io.MD5Hash;
@@ -84,8 +84,7 @@ public final class SnapshotStorage implements StateMachineStorage {
   synchronized Path add(Path copy, MD5Hash md5, long term, long index) throws IOException {
     Path target = dir.resolve(SimpleStateMachineStorage.getSnapshotFileName(term, index));
     MD5FileUtil.saveMD5File(target.toFile(), md5);
-    Files.move(copy, target, StandardCopyOption.ATOMIC_MOVE);
-    LocalFiles.sync(dir);
+    AtomicFile.rename(copy, target);
     load();
     return target;
   }
@@ -108,8 +107,7 @@ public final class SnapshotStorage implements StateMachineStorage {
     synchronized (this) {
       Path target = dir.resolve("increment." + segment.from() + "." + term + "_" + segment.to());
       MD5FileUtil.saveMD5File(target.toFile(), md5);
-      Files.move(file, target, StandardCopyOption.ATOMIC_MOVE);
-      LocalFiles.sync(dir);
+      AtomicFile.rename(file, target);
       load();
     }
   }
