@@ -6,9 +6,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
@@ -21,10 +23,8 @@ import org.jspecify.annotations.Nullable;
  * is decoded. Seals the block only if its checksum root equals the committed root. Not thread-safe.
  */
 final class BlockOutput implements AutoCloseable {
-  /** Attempts of one write while client writes fill the disk's queue. */
-  private static final int MAX_ATTEMPTS = 200;
-
-  private static final long RETRY_MS = 50;
+  /** How long one write is retried while client writes fill the disk's queue. */
+  private static final Duration BUSY_WAIT = Duration.ofSeconds(10);
 
   private final RebuildPlan plan;
   private final BlockStore disk;
@@ -158,16 +158,8 @@ final class BlockOutput implements AutoCloseable {
 
   /** Retries an operation that the disk rejected because its queue was full. */
   private <T> T retryWhileBusy(Supplier<CompletableFuture<T>> attempt) throws AshlarException {
-    for (int n = 1; ; n++) {
-      try {
-        return wait.await(attempt.get());
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.RETRY || n == MAX_ATTEMPTS) {
-          throw e;
-        }
-      }
-      wait.sleep(RETRY_MS);
-    }
+    return new Retry(wait.world(), BUSY_WAIT, e -> e.code() == ErrorCode.RETRY)
+        .call(() -> wait.await(attempt.get()));
   }
 
   /** Releases the buffers as soon as the disk no longer reads them. */

@@ -36,13 +36,4 @@ public record BoundedWait(World world) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
     }
   }
-
-  void sleep(long ms) throws AshlarException {
-    try {
-      world.sleep(TimeUnit.MILLISECONDS.toNanos(ms));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
-    }
-  }
 }

@@ -7,6 +7,7 @@ import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -198,10 +199,10 @@ final class ClusterBootstrap {
   }
 
   private static String orThrow(AshlarException e, Peer p) throws AshlarException {
-    return switch (e.code()) {
-      case UNAVAILABLE, TIMEOUT, RETRY, NOT_LEADER -> p.name() + " at " + p.clientAddress();
-      default -> throw e;
-    };
+    if (!Retry.isTemporary(e)) {
+      throw e;
+    }
+    return p.name() + " at " + p.clientAddress();
   }
 
   private AshlarException lost(String name, String by) {

@@ -8,12 +8,13 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest.Administer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Runs the operator's actions on masters: snapshots, leadership transfer and membership changes.
@@ -153,51 +154,33 @@ final class MasterAdministration {
   }
 
   private Introduced waitForJoiner(String name, String address) throws AshlarException {
-    long deadline = System.nanoTime() + JOIN_WAIT.toNanos();
-    AshlarException last = null;
-    while (System.nanoTime() - deadline < 0) {
-      try {
-        Introduced i = others.introduce(address, 0);
-        if (!i.name().equals(name)) {
-          throw new AshlarException(
-              ErrorCode.INVALID,
-              "The master at " + address + " is named '" + i.name() + "', not '" + name + "'");
-        }
-        if (i.formed()) {
-          return i;
-        }
-        last =
-            new AshlarException(
-                ErrorCode.UNAVAILABLE,
-                "it has not found its cluster yet; was it started with --join and the address of a running master?");
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.UNAVAILABLE
-            && e.code() != ErrorCode.TIMEOUT
-            && e.code() != ErrorCode.RETRY) {
-          throw e;
-        }
-        last = e;
+    try {
+      return new Retry(RealWorld.INSTANCE, JOIN_WAIT).call(() -> introduceJoiner(name, address));
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
       }
-      pause();
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "The new master %s is not ready at %s (%s): start it with --join first"
+              .formatted(name, address, e.getMessage()),
+          e);
     }
-    throw new AshlarException(
-        ErrorCode.UNAVAILABLE,
-        "The new master "
-            + name
-            + " is not ready at "
-            + address
-            + " ("
-            + (last == null ? "no answer" : last.getMessage())
-            + "): start it with --join first");
   }
 
-  private static void pause() throws AshlarException {
-    try {
-      TimeUnit.MILLISECONDS.sleep(200);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.RETRY, "This master is stopping", e);
+  private Introduced introduceJoiner(String name, String address) throws AshlarException {
+    Introduced i = others.introduce(address, 0);
+    if (!i.name().equals(name)) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "The master at " + address + " is named '" + i.name() + "', not '" + name + "'");
     }
+    if (!i.formed()) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "it has not found its cluster yet; was it started with --join and the address of a running master?");
+    }
+    return i;
   }
 
   private void remove(String name) throws AshlarException {

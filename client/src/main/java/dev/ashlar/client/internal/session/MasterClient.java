@@ -28,7 +28,6 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -521,7 +520,7 @@ public final class MasterClient implements AutoCloseable {
         throw deadlineExceeded(e);
       }
       if (wait) {
-        sleep(pauseMs);
+        Waits.sleep(world, pauseMs);
       }
     }
 
@@ -581,15 +580,5 @@ public final class MasterClient implements AutoCloseable {
 
   private static Duration shorter(Duration a, Duration b) {
     return a.compareTo(b) < 0 ? a : b;
-  }
-
-  private void sleep(long ms) throws AshlarException {
-    try {
-      world.sleep(TimeUnit.MILLISECONDS.toNanos(ms));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(
-          ErrorCode.TIMEOUT, "Interrupted while looking for a master that can answer", e);
-    }
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -88,7 +89,7 @@ record FileView(
     try {
       attr = fs.resolve(path, false).attr();
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNAVAILABLE && e.code() != ErrorCode.TIMEOUT) {
+      if (!Retry.isOutage(e)) {
         throw e;
       }
       return readStale(new StaleReads(fs), path, from);

@@ -13,6 +13,8 @@ import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.VolumeIdentity;
 import dev.ashlar.volume.VolumeInfo;
@@ -51,8 +53,6 @@ public final class MapAction {
 
   /** Long enough for the lease of a dead writer to expire. */
   private static final Duration WRITER_WAIT = Duration.ofSeconds(20);
-
-  private static final Duration POLL = Duration.ofMillis(250);
 
   private final VolumeCall call;
   private final Invocation in;
@@ -207,8 +207,7 @@ public final class MapAction {
   }
 
   /** Without this check, a second writer would learn of the first only from I/O errors. */
-  private void requireMappable(Mapping mapping)
-      throws UsageException, IOException, InterruptedException {
+  private void requireMappable(Mapping mapping) throws UsageException, IOException {
     try (call) {
       VolumeInfo info = call.volumes().info(name);
       if (info.sizeBytes() % LocalDevice.SECTOR_BYTES != 0) {
@@ -223,11 +222,11 @@ public final class MapAction {
                 + rounded
                 + "' first");
       }
-      long deadline = System.nanoTime() + WRITER_WAIT.toNanos();
+      Deadline deadline = new Deadline(RealWorld.INSTANCE, WRITER_WAIT);
       for (Optional<String> writer = otherWriter(info, mapping);
           !readOnly && writer.isPresent();
           writer = otherWriter(call.volumes().info(name), mapping)) {
-        if (System.nanoTime() - deadline > 0) {
+        if (!deadline.pause()) {
           throw new FailedException(
               "Volume "
                   + name
@@ -235,7 +234,6 @@ public final class MapAction {
                   + writer.get()
                   + "; disconnect its clients first, or add --read-only");
         }
-        Thread.sleep(POLL);
       }
     }
   }
