@@ -207,13 +207,22 @@ public final class Libc {
 
   /** Waits, without reading, until either side has shut a socket down. */
   public static void awaitHangUp(int fd) {
+    var _ = poll(fd, POLLRDHUP, -1);
+  }
+
+  /** Whether a descriptor is in an error state, as /dev/fuse is once its mount has ended. */
+  public static boolean hasFailed(int fd) {
+    return poll(fd, (short) 0, 0);
+  }
+
+  private static boolean poll(int fd, short events, int timeoutMs) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment pollfd = arena.allocate(8, 4);
       pollfd.set(JAVA_INT, 0, fd);
-      pollfd.set(JAVA_SHORT, 4, POLLRDHUP);
-      while (pollfd.get(JAVA_SHORT, 6) == 0) {
+      pollfd.set(JAVA_SHORT, 4, events);
+      while (true) {
         try {
-          callInt("poll", pollfd, 1, -1);
+          return callInt("poll", pollfd, 1, timeoutMs) > 0;
         } catch (Errno e) {
           if (e.number() != Errno.EINTR) {
             throw e;

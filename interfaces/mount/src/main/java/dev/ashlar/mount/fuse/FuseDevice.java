@@ -105,7 +105,7 @@ public final class FuseDevice implements KernelCache, Closeable {
         Libc.write(fd, MemorySegment.ofBuffer(message));
       }
     } catch (Errno e) {
-      if (e.number() != Errno.ENOENT && e.number() != Errno.ENOTDIR && e.number() != Errno.ENODEV) {
+      if (e.number() != Errno.ENOENT && e.number() != Errno.ENOTDIR && !Libc.hasFailed(fd)) {
         LOG.warn("The kernel refused a message with code {}: {}", code, e.getMessage());
       }
     } finally {
