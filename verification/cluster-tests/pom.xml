@@ -21,5 +21,10 @@
         <resources><resource><directory>../../interfaces/mount/src/it/resources</directory></resource></resources>
       </configuration>
     </execution></executions>
+  </plugin><plugin>
+    <!-- Three classes share the cores, so each takes up to three times as long as it would alone. -->
+    <artifactId>maven-surefire-plugin</artifactId><configuration>
+      <systemPropertyVariables><ashlar.patience>3</ashlar.patience></systemPropertyVariables>
+    </configuration>
   </plugin></plugins></build>
 </project>
