@@ -54,7 +54,7 @@ public final class Compactor {
    * leaves alone. Fails while too few of them are back.
    */
   public int restorePolicies(BooleanSupplier proceed) throws AshlarException {
-    return restorePolicies(proceed, 0, 1);
+    return restorePolicies(proceed, 0, 1, false);
   }
 
   /**
@@ -62,12 +62,13 @@ public final class Compactor {
    * work at once.
    *
    * @param share from 0 to {@code shares - 1}
+   * @param useReserve whether the copies may use the space that disks reserve for compaction
    */
-  public int restorePolicies(BooleanSupplier proceed, int share, int shares)
+  public int restorePolicies(BooleanSupplier proceed, int share, int shares, boolean useReserve)
       throws AshlarException {
     Objects.checkIndex(share, shares);
     // Ids may rise in steps, so they are hashed first.
-    compaction.limitNarrowRoundsTo(id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share);
+    compaction.limitNarrowRoundsTo(id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share, useReserve);
     return compatibility.compact(compaction, proceed, true, minPackAge);
   }
 }

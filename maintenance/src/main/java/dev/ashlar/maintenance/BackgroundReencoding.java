@@ -84,7 +84,7 @@ final class BackgroundReencoding implements Job {
             compactor.restorePolicies(
                 () -> isCurrent(assigned),
                 assigned.share() * THREADS + thread,
-                assigned.shares() * THREADS);
+                assigned.shares() * THREADS, assigned.reencodeInReserve());
         filesDone.addAndGet(files);
       } while (files > 0);
     } catch (AshlarException | RuntimeException e) {
@@ -106,9 +106,10 @@ final class BackgroundReencoding implements Job {
     return e instanceof AshlarException known && NarrowPolicy.offeredBy(known).isPresent();
   }
 
-  /** Only a new share count ends a round. If rotation did, a long search might never finish. */
+  /** A rotation of the shares does not end a round, or a long search might never finish. */
   private boolean isCurrent(Assignment assigned) {
-    return assignments.get().shares() == assigned.shares();
+    Assignment now = assignments.get();
+    return now.shares() == assigned.shares() && now.reencodeInReserve() == assigned.reencodeInReserve();
   }
 
   @Override

@@ -37,7 +37,7 @@ public final class Worker implements AutoCloseable {
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
   private static final long CHECK_IN_MEMORY_BYTES = 16 << 20;
-  private static final Assignment UNASSIGNED = new Assignment(false, 0, 0, 0, false, 0);
+  private static final Assignment UNASSIGNED = new Assignment(false, 0, 0, 0, false, false, 0);
 
   /**
    * @param master the name of the master

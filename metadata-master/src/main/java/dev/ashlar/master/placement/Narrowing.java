@@ -1,5 +1,10 @@
 package dev.ashlar.master.placement;
 
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import java.util.stream.Stream;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.Set;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Tables;
@@ -73,12 +78,25 @@ public final class Narrowing {
 
   /** The number of chunks that wait to be re-encoded; those of backups only wait to be freed. */
   public static long chunks(Topology topology, Tables t) {
-    long all =
-        topology.groups().values().stream()
-            .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
-            .mapToLong(group -> topology.countsOf(group).chunks())
-            .sum();
+    long all = groups(topology).mapToLong(group -> topology.countsOf(group).chunks()).sum();
     return all == 0 ? 0 : Math.max(0, all - BackupPins.narrowChunks(t));
+  }
+
+  /**
+   * Whether re-encoding may use the reserve. It frees as much as it takes on the disks that hold
+   * narrow chunks, but would exhaust the reserve of any other full disk.
+   */
+  public static boolean mayUseReserve(Topology topology, ClusterView view) {
+    Set<Long> full = new HashSet<>(topology.disks().keySet());
+    full.removeIf(disk -> !view.disk(disk).health().readable() || SpaceReserve.excludedFrom(view).disk(disk).writable());
+    groups(topology).forEach(group -> Arrays.stream(group.members()).forEach(full::remove));
+    return full.isEmpty();
+  }
+
+  private static Stream<GroupRow> groups(Topology topology) {
+    return topology.groups().values().stream()
+        .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
+        .filter(group -> topology.countsOf(group).chunks() > 0);
   }
 
   /** Whether the default policy is narrowed although older clients can still write it. */

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -70,6 +71,16 @@ class NarrowingTest {
     c.setHost("h1", Health.SUSPECT);
     c.setHost("h2", Health.SUSPECT);
     assertEquals(Optional.empty(), choice(c));
+  }
+
+  @Test
+  void reencodingUsesTheReserveOnlyIfEveryFullDiskHoldsNarrowChunks() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("mirror-2-64k-8128k", 2, 1);
+    c.write(1);
+    c.addDisks("h3", "", 1, PlannedCluster.GIB);
+    c.setHost("h2", Health.FULL);
+    assertTrue(Narrowing.mayUseReserve(c.topology(), c.view()));
+    c.setHost("h3", Health.FULL); assertFalse(Narrowing.mayUseReserve(c.topology(), c.view()));
   }
 
   /** Each outage needs complete groups on the remaining hosts, and reuses earlier ones. */

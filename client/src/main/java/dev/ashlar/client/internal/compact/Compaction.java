@@ -71,7 +71,8 @@ public final class Compaction {
   private final Set<String> unwritable = new HashSet<>();
 
   private LongPredicate inShare = _ -> true;
-  private boolean narrowOnly;
+  private boolean narrowUsesReserve;
+ private boolean narrowOnly;
   private int compacted;
   private @Nullable Exception failure;
 
@@ -86,8 +87,7 @@ public final class Compaction {
   }
 
   /** Limits re-encoding to the small files and the chunks of large files with these ids. */
-  public void limitNarrowRoundsTo(LongPredicate ids) {
-    inShare = ids;
+  public void limitNarrowRoundsTo(LongPredicate ids, boolean useReserve) { inShare = ids; narrowUsesReserve = useReserve;
   }
 
   /** Visits either the data that has a narrow policy, or all other candidates. */
@@ -191,10 +191,9 @@ public final class Compaction {
 
   /** Merges and re-encodes files of one policy into shared chunks. */
   private void rewrite(List<Attr> files, BooleanSupplier proceed) throws AshlarException {
-    // Re-encoding narrow data frees at least as much space as it takes on those disks, so it may
-    // use the reserve.
-    Relocator relocator =
-        new Relocator(services, CodeCache.policy(files.getFirst().policy()), narrowOnly, _ -> {});
+    boolean useReserve = narrowOnly && narrowUsesReserve;
+ Relocator relocator =
+        new Relocator(services, CodeCache.policy(files.getFirst().policy()), useReserve, _ -> {});
     List<Attr> finished = new ArrayList<>();
     for (Attr file : files) {
       try {
@@ -286,7 +285,7 @@ public final class Compaction {
                   batch,
                   part -> {
                     Relocator relocator =
-                        new Relocator(services, CodeCache.policy(policy), true, _ -> {});
+                        new Relocator(services, CodeCache.policy(policy), narrowUsesReserve, _ -> {});
                     relocate(part, relocator, proceed);
                     compacted += relocator.movedBytes() > 0 ? part.size() : 0;
                   }));

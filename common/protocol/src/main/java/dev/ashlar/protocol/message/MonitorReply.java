@@ -25,6 +25,7 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
    * @param primary whether it runs the jobs that run once per cluster
    * @param share its index among the {@code shares} processes that divide the other jobs
    * @param narrowChunks the chunks with a narrow code that await re-encoding
+   * @param reencodeInReserve whether that may use the disks' reserve
    * @param compactionRequests changes when a client has begun to wait for compaction
    */
   @Tag(4199)
@@ -32,7 +33,7 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       boolean primary,
       int share,
       int shares,
-      long narrowChunks,
+      long narrowChunks, boolean reencodeInReserve,
       boolean hasSchedules,
       long compactionRequests)
       implements MonitorReply {}
