@@ -1,5 +1,6 @@
 package dev.ashlar.bench;
 
+import java.nio.file.Files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.message.JobStatus;
@@ -52,15 +53,21 @@ record ReencodeCase(Settings settings, BenchCluster cluster, AshlarFileSystem fs
     cluster.sync();
     long idleEndNs = System.nanoTime() + IDLE.toNanos();
     Parallel.Times idle = mkdirs(dir, () -> System.nanoTime() - idleEndNs > 0);
-    ResourceUsage before = cluster.usage();
+    double idleBefore = idleCpuSeconds();
     signalMaintenance("CONT");
     Parallel.Times busy = mkdirs(dir, this::isDone);
-    double cpuSeconds = cluster.usage().since(before).cpuSeconds();
+    double idleShare = (idleCpuSeconds() - idleBefore) / busy.seconds() / CORES;
     return Result.of(apart ? NAME + " apart" : NAME)
         .with("MB/s", settings.bytes() / 1e6 / busy.seconds())
-        .with("%-of-cores", 100 * cpuSeconds / busy.seconds() / CORES)
+        .with("%-of-cores", 100 * (1 - idleShare))
         .with("idle-mkdir-p99-ms", idle.percentileMs(99))
         .with("mkdir-p99-ms", busy.percentileMs(99));
+  }
+
+  /** The time that the machine's cores have been idle or waiting for a disk. */
+  private static double idleCpuSeconds() throws IOException {
+    String[] ticks = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1);
+    return (Long.parseLong(ticks[4]) + Long.parseLong(ticks[5])) / 100.0;
   }
 
   private interface Condition {
