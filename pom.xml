@@ -26,6 +26,7 @@
     <module>examples</module>
     <module>interfaces/monitor</module>
     <module>maintenance</module>
+    <module>host</module>
     <module>launcher</module>
     <module>verification/simulation</module>
     <module>interfaces/hadoop</module>
@@ -72,6 +73,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>s3</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>monitor</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>maintenance</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>host</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><version>${project.version}</version></dependency>

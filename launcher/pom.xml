@@ -3,6 +3,7 @@
   <parent><groupId>dev.ashlar</groupId><artifactId>ashlar-parent</artifactId><version>0.5.0</version></parent>
   <artifactId>launcher</artifactId>
   <dependencies>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>host</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>maintenance</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>metadata-master</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>chunk-server</artifactId></dependency>

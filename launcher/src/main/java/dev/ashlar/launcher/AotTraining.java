@@ -18,7 +18,7 @@ import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.launcher.local.UpCommand;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;

@@ -1,16 +1,17 @@
 package dev.ashlar.launcher;
 
+import dev.ashlar.launcher.local.LocalRecovery;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.ClientCommands;
-import dev.ashlar.launcher.admin.MetadataCommand;
-import dev.ashlar.launcher.admin.SecurityCommand;
+import dev.ashlar.host.admin.MetadataCommand;
+import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.UpCommand;
-import dev.ashlar.launcher.server.ChunkServerCommand;
-import dev.ashlar.launcher.server.HttpOption;
-import dev.ashlar.launcher.server.MasterCommand;
+import dev.ashlar.host.server.ChunkServerCommand;
+import dev.ashlar.host.server.HttpOption;
+import dev.ashlar.host.server.MasterCommand;
 import dev.ashlar.maintenance.ReplicateCommand;
 import dev.ashlar.monitor.console.ConsoleCommand;
 import dev.ashlar.mount.cli.MountCommand;
@@ -48,7 +49,7 @@ final class Commands {
             new S3Command(HttpOption.INSTANCE),
             new MasterCommand(),
             new ChunkServerCommand(),
-            new MetadataCommand(),
+            new MetadataCommand(new LocalRecovery()),
             new SecurityCommand()));
   }
 

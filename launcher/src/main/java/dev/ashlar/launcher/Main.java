@@ -5,7 +5,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.ProcessSetup;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
-import dev.ashlar.launcher.server.MaintenanceProcess;
+import dev.ashlar.host.server.MaintenanceProcess;
 import java.util.List;
 
 /**

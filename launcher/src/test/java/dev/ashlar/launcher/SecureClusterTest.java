@@ -17,7 +17,7 @@ import dev.ashlar.launcher.local.FreePorts;
 import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;

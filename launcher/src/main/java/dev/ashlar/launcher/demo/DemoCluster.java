@@ -12,7 +12,7 @@ import dev.ashlar.launcher.local.LocalCluster;
 import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.launcher.local.ServerSettings;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import java.io.IOException;
 import java.io.OutputStream;

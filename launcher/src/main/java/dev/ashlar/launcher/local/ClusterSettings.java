@@ -3,7 +3,7 @@ package dev.ashlar.launcher.local;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.server.BusyWorkload;
+import dev.ashlar.host.server.BusyWorkload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

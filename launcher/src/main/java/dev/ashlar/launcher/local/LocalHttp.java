@@ -2,9 +2,9 @@ package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.Setting;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;

@@ -1,9 +1,11 @@
 package dev.ashlar.launcher.local;
 
+import java.nio.file.Files;
+import dev.ashlar.host.admin.MetadataCommand;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -13,15 +15,20 @@ import org.jspecify.annotations.NullMarked;
 
 /** Reads the metadata backup of a local cluster that has lost its masters. */
 @NullMarked
-public final class LocalRecovery {
-  private LocalRecovery() {}
+public final class LocalRecovery implements MetadataCommand.LocalClusters {
+  @Override
+  public List<Path> masters(Path dir) throws IOException {
+    ClusterDirectory local = new ClusterDirectory(dir);
+    return Files.exists(local.settings())
+        ? ClusterSettings.load(local.settings()).masterNames().stream().map(local::master).toList()
+        : List.of();
+  }
 
-  /**
-   * Writes the newest backup to a file. If the cluster is stopped, its chunk servers run meanwhile.
-   */
-  public static void download(
-      ClusterDirectory directory, Path file, Terminal terminal, Consumer<String> warnings)
+  /** If the cluster is stopped, its chunk servers run meanwhile. */
+  @Override
+  public void download(Path dir, Path file, Terminal terminal, Consumer<String> warnings)
       throws IOException, InterruptedException {
+    ClusterDirectory directory = new ClusterDirectory(dir);
     ClusterSettings settings = ClusterSettings.load(directory.settings());
     List<LocalServers.Member> servers = new LocalServers(directory, settings).servers();
     List<String> addresses =

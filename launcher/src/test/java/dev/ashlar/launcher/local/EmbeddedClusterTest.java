@@ -3,7 +3,7 @@ package dev.ashlar.launcher.local;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.ashlar.launcher.server.RunningMaster;
+import dev.ashlar.host.server.RunningMaster;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

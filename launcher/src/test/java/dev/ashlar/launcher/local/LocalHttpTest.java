@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.launcher.server.HttpOption;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.testing.Ports;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -7,7 +7,7 @@ import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.server.BusyWorkload;
+import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.server.MasterConfig;

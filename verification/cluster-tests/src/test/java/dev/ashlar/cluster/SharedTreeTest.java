@@ -13,7 +13,7 @@ import dev.ashlar.cluster.TreeOperation.Access;
 import dev.ashlar.cluster.TreeOperation.Kind;
 import dev.ashlar.cluster.TreeWorkload.Actor;
 import dev.ashlar.http.HttpServer;
-import dev.ashlar.launcher.server.BusyWorkload;
+import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;

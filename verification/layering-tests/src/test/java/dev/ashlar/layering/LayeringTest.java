@@ -28,7 +28,7 @@ class LayeringTest {
   private static final String CHUNK_SERVER = "dev.ashlar.chunkserver..";
   private static final String CLIENT = "dev.ashlar.client..";
   private static final String CLI = "dev.ashlar.cli..";
-  private static final String LAUNCHER = "dev.ashlar.launcher..";
+  private static final String LAUNCHER = "dev.ashlar.[launcher|host]..";
   private static final String SIMULATION = "dev.ashlar.simulation..";
   private static final String TORTURE = "dev.ashlar.torture..";
   private static final String CSI = "dev.ashlar.csi..";
@@ -95,6 +95,9 @@ class LayeringTest {
   @ArchTest
   static final ArchRule TEST_TOOLS_ARE_NO_PART_OF_THE_PROGRAM =
       never(LAUNCHER, SIMULATION, TORTURE);
+
+  @ArchTest
+  static final ArchRule HOST_DOES_NOT_USE_THE_LAUNCHER = never("dev.ashlar.host..", "dev.ashlar.launcher..");
 
   @ArchTest static final ArchRule SIMULATION_DOES_NOT_USE_TORTURE = never(SIMULATION, TORTURE);
 

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.AshlarFileSystem;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.admin;
+package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
@@ -13,12 +13,10 @@ import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.Setting;
-import dev.ashlar.launcher.local.ClusterDirectory;
-import dev.ashlar.launcher.local.ClusterSettings;
-import dev.ashlar.launcher.local.LocalRecovery;
-import dev.ashlar.launcher.server.ChunkServerCommand;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
+
+import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.BackgroundBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RestoredDirectory;
@@ -45,7 +43,19 @@ import org.apache.commons.cli.Option;
 /** metadata: backup and restore of the masters' state. */
 public final class MetadataCommand extends CompoundCommand {
 
-  public MetadataCommand() {
+  /** Reads a directory of {@code ashlar up}, which holds a whole cluster. */
+  public interface LocalClusters {
+    /** The directories of its masters, or none if this is another kind of directory. */
+    List<Path> masters(Path dir) throws IOException;
+
+    /** Writes the newest backup on its disks to a file. */
+    void download(Path dir, Path file, Terminal terminal, Consumer<String> warnings)
+        throws IOException, InterruptedException;
+  }
+
+  private final LocalClusters local;
+
+  public MetadataCommand(LocalClusters local) {
     super(
         "metadata",
         "back up the metadata, or restore it after losing the masters",
@@ -62,6 +72,7 @@ public final class MetadataCommand extends CompoundCommand {
         "bin/ashlar metadata status",
         "bin/ashlar metadata accept --yes",
         "bin/ashlar metadata purge --yes");
+ this.local = local;
   }
 
   @Override
@@ -186,11 +197,10 @@ public final class MetadataCommand extends CompoundCommand {
         in.terminal().err().println("ashlar metadata: warning: " + Terminal.harmless(warning));
   }
 
-  private static void recover(Invocation in, Path dir)
+  private void recover(Invocation in, Path dir)
       throws UsageException, IOException, InterruptedException {
 
-    ClusterDirectory local = new ClusterDirectory(dir);
-    if (!in.has("servers") && !Files.exists(local.settings())) {
+    if (!in.has("servers") && local.masters(dir).isEmpty()) {
       throw new UsageException(
           "recover needs --servers HOST:PORT,..., the addresses of the running chunk servers");
     }
@@ -206,7 +216,7 @@ public final class MetadataCommand extends CompoundCommand {
     Path file = RestoredDirectory.scratchFile(targets.getFirst());
     try {
       if (servers.isEmpty()) {
-        LocalRecovery.download(local, file, in.terminal(), warnings(in));
+        local.download(dir, file, in.terminal(), warnings(in));
       } else {
         DiskBackups.download(servers, CredentialsOption.load(in), file, warnings(in));
       }
@@ -217,14 +227,9 @@ public final class MetadataCommand extends CompoundCommand {
   }
 
   /** The master directories that --dir stands for. */
-  private static List<Path> emptyTargets(Path dir) throws IOException {
-    ClusterDirectory local = new ClusterDirectory(dir);
-    List<Path> targets =
-        Files.exists(local.settings())
-            ? ClusterSettings.load(local.settings()).masterNames().stream()
-                .map(local::master)
-                .toList()
-            : List.of(dir);
+  private List<Path> emptyTargets(Path dir) throws IOException {
+    List<Path> masters = local.masters(dir);
+    List<Path> targets = masters.isEmpty() ? List.of(dir) : masters;
     for (Path target : targets) {
       RestoredDirectory.requireEmpty(target);
     }

@@ -1,5 +1,5 @@
 /** Parses server settings: configuration files, paths and addresses. */
 @NullMarked
-package dev.ashlar.launcher.config;
+package dev.ashlar.host.config;
 
 import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -6,8 +6,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.GatewayMonitor;
 import dev.ashlar.cli.internal.process.ProgramInfo;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;

@@ -1,12 +1,12 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.placement.BalanceStrategy;
 import dev.ashlar.master.placement.PlacementSettings;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
@@ -9,8 +9,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.Setting;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;

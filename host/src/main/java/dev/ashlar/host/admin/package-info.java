@@ -1,5 +1,5 @@
 /** The commands for metadata backups, credentials and console logins. */
 @NullMarked
-package dev.ashlar.launcher.admin;
+package dev.ashlar.host.admin;
 
 import org.jspecify.annotations.NullMarked;

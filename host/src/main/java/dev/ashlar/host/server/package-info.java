@@ -1,5 +1,5 @@
 /** The commands that run one master or one chunk server in the foreground. */
 @NullMarked
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import org.jspecify.annotations.NullMarked;

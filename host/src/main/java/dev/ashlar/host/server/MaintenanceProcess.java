@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.internal.process.JavaCommand;

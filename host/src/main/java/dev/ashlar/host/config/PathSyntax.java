@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.config;
+package dev.ashlar.host.config;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Sizes;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.config;
+package dev.ashlar.host.config;
 
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.UsageException;

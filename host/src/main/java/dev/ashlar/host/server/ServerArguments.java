@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Durations;
@@ -7,12 +7,12 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.CredentialsOption;
-import dev.ashlar.launcher.config.Addresses;
-import dev.ashlar.launcher.config.ConfigFile;
-import dev.ashlar.launcher.config.LiteralDirectories;
-import dev.ashlar.launcher.config.PathSyntax;
-import dev.ashlar.launcher.config.Setting;
-import dev.ashlar.launcher.config.ValueSyntax;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.ConfigFile;
+import dev.ashlar.host.config.LiteralDirectories;
+import dev.ashlar.host.config.PathSyntax;
+import dev.ashlar.host.config.Setting;
+import dev.ashlar.host.config.ValueSyntax;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.admin;
+package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.host.server;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,5 +1,8 @@
-package dev.ashlar.launcher.server;
+package dev.ashlar.launcher;
 
+import dev.ashlar.host.server.ServerArguments;
+import dev.ashlar.host.server.MasterCommand;
+import dev.ashlar.host.server.ChunkServerCommand;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
