@@ -68,7 +68,8 @@ public final class Compactor {
       throws AshlarException {
     Objects.checkIndex(share, shares);
     // Ids may rise in steps, so they are hashed first.
-    compaction.limitNarrowRoundsTo(id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share, useReserve);
+    compaction.limitNarrowRoundsTo(
+        id -> ((id * 0x9E3779B97F4A7C15L) >>> 32) % shares == share, useReserve);
     return compatibility.compact(compaction, proceed, true, minPackAge);
   }
 }

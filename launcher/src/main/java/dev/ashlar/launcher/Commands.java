@@ -1,17 +1,17 @@
 package dev.ashlar.launcher;
 
-import dev.ashlar.launcher.local.LocalRecovery;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.host.admin.MetadataCommand;
 import dev.ashlar.host.admin.SecurityCommand;
-import dev.ashlar.launcher.demo.DemoCommand;
-import dev.ashlar.launcher.local.DownCommand;
-import dev.ashlar.launcher.local.UpCommand;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.host.server.MasterCommand;
+import dev.ashlar.launcher.demo.DemoCommand;
+import dev.ashlar.launcher.local.DownCommand;
+import dev.ashlar.launcher.local.LocalRecovery;
+import dev.ashlar.launcher.local.UpCommand;
 import dev.ashlar.maintenance.ReplicateCommand;
 import dev.ashlar.monitor.console.ConsoleCommand;
 import dev.ashlar.mount.cli.MountCommand;

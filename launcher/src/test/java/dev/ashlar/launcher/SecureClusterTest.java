@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
 import dev.ashlar.launcher.local.EmbeddedCluster;
@@ -17,7 +18,6 @@ import dev.ashlar.launcher.local.FreePorts;
 import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
-import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;

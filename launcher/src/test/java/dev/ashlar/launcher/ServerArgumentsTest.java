@@ -1,8 +1,5 @@
 package dev.ashlar.launcher;
 
-import dev.ashlar.host.server.ServerArguments;
-import dev.ashlar.host.server.MasterCommand;
-import dev.ashlar.host.server.ChunkServerCommand;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,6 +10,9 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.host.server.ChunkServerCommand;
+import dev.ashlar.host.server.MasterCommand;
+import dev.ashlar.host.server.ServerArguments;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
 import dev.ashlar.launcher.local.LocalHttp;

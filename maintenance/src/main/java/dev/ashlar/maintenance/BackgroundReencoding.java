@@ -84,7 +84,8 @@ final class BackgroundReencoding implements Job {
             compactor.restorePolicies(
                 () -> isCurrent(assigned),
                 assigned.share() * THREADS + thread,
-                assigned.shares() * THREADS, assigned.reencodeInReserve());
+                assigned.shares() * THREADS,
+                assigned.reencodeInReserve());
         filesDone.addAndGet(files);
       } while (files > 0);
     } catch (AshlarException | RuntimeException e) {
@@ -109,7 +110,8 @@ final class BackgroundReencoding implements Job {
   /** A rotation of the shares does not end a round, or a long search might never finish. */
   private boolean isCurrent(Assignment assigned) {
     Assignment now = assignments.get();
-    return now.shares() == assigned.shares() && now.reencodeInReserve() == assigned.reencodeInReserve();
+    return now.shares() == assigned.shares()
+        && now.reencodeInReserve() == assigned.reencodeInReserve();
   }
 
   @Override

@@ -15,7 +15,6 @@ import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.DiskBackups;
 import dev.ashlar.host.config.Addresses;
 import dev.ashlar.host.config.Setting;
-
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.BackgroundBackup;
 import dev.ashlar.master.backup.BackupFile;
@@ -72,7 +71,7 @@ public final class MetadataCommand extends CompoundCommand {
         "bin/ashlar metadata status",
         "bin/ashlar metadata accept --yes",
         "bin/ashlar metadata purge --yes");
- this.local = local;
+    this.local = local;
   }
 
   @Override

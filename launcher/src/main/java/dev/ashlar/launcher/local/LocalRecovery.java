@@ -1,12 +1,12 @@
 package dev.ashlar.launcher.local;
 
-import java.nio.file.Files;
-import dev.ashlar.host.admin.MetadataCommand;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.client.DiskBackups;
+import dev.ashlar.host.admin.MetadataCommand;
 import dev.ashlar.host.server.HttpOption;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;

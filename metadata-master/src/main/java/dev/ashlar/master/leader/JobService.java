@@ -29,7 +29,8 @@ public record JobService(Metadata metadata, Leader leader) {
             share.primary(),
             share.index(),
             share.count(),
-            Narrowing.chunks(topology, new Tables(txn)), Narrowing.mayUseReserve(topology, leader.view()),
+            Narrowing.chunks(topology, new Tables(txn)),
+            Narrowing.mayUseReserve(topology, leader.view()),
             Schedules.any(new Tables(txn)),
             leader.content().compactionRequests()));
   }

@@ -1,21 +1,21 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.master.state.table.Rows.GroupRow;
-import java.util.stream.Stream;
-import java.util.Arrays;
-import java.util.HashSet;
-import java.util.Set;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.HealthReason;
+import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 
 /** Chooses a code with fewer blocks ({@link NarrowPolicy}) to write while disks are absent. */
 public final class Narrowing {
@@ -88,7 +88,9 @@ public final class Narrowing {
    */
   public static boolean mayUseReserve(Topology topology, ClusterView view) {
     Set<Long> full = new HashSet<>(topology.disks().keySet());
-    full.removeIf(disk -> !view.disk(disk).health().readable() || SpaceReserve.excludedFrom(view).disk(disk).writable());
+    full.removeIf(disk ->
+        !view.disk(disk).health().readable()
+            || SpaceReserve.excludedFrom(view).disk(disk).writable());
     groups(topology).forEach(group -> Arrays.stream(group.members()).forEach(full::remove));
     return full.isEmpty();
   }

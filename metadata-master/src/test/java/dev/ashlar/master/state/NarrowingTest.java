@@ -1,7 +1,7 @@
 package dev.ashlar.master.state;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.Health;
@@ -80,7 +80,8 @@ class NarrowingTest {
     c.addDisks("h3", "", 1, PlannedCluster.GIB);
     c.setHost("h2", Health.FULL);
     assertTrue(Narrowing.mayUseReserve(c.topology(), c.view()));
-    c.setHost("h3", Health.FULL); assertFalse(Narrowing.mayUseReserve(c.topology(), c.view()));
+    c.setHost("h3", Health.FULL);
+    assertFalse(Narrowing.mayUseReserve(c.topology(), c.view()));
   }
 
   /** Each outage needs complete groups on the remaining hosts, and reuses earlier ones. */

@@ -97,7 +97,8 @@ class LayeringTest {
       never(LAUNCHER, SIMULATION, TORTURE);
 
   @ArchTest
-  static final ArchRule HOST_DOES_NOT_USE_THE_LAUNCHER = never("dev.ashlar.host..", "dev.ashlar.launcher..");
+  static final ArchRule HOST_DOES_NOT_USE_THE_LAUNCHER =
+      never("dev.ashlar.host..", "dev.ashlar.launcher..");
 
   @ArchTest static final ArchRule SIMULATION_DOES_NOT_USE_TORTURE = never(SIMULATION, TORTURE);
 

@@ -72,7 +72,7 @@ public final class Compaction {
 
   private LongPredicate inShare = _ -> true;
   private boolean narrowUsesReserve;
- private boolean narrowOnly;
+  private boolean narrowOnly;
   private int compacted;
   private @Nullable Exception failure;
 
@@ -87,7 +87,9 @@ public final class Compaction {
   }
 
   /** Limits re-encoding to the small files and the chunks of large files with these ids. */
-  public void limitNarrowRoundsTo(LongPredicate ids, boolean useReserve) { inShare = ids; narrowUsesReserve = useReserve;
+  public void limitNarrowRoundsTo(LongPredicate ids, boolean useReserve) {
+    inShare = ids;
+    narrowUsesReserve = useReserve;
   }
 
   /** Visits either the data that has a narrow policy, or all other candidates. */
@@ -192,7 +194,7 @@ public final class Compaction {
   /** Merges and re-encodes files of one policy into shared chunks. */
   private void rewrite(List<Attr> files, BooleanSupplier proceed) throws AshlarException {
     boolean useReserve = narrowOnly && narrowUsesReserve;
- Relocator relocator =
+    Relocator relocator =
         new Relocator(services, CodeCache.policy(files.getFirst().policy()), useReserve, _ -> {});
     List<Attr> finished = new ArrayList<>();
     for (Attr file : files) {
@@ -285,7 +287,8 @@ public final class Compaction {
                   batch,
                   part -> {
                     Relocator relocator =
-                        new Relocator(services, CodeCache.policy(policy), narrowUsesReserve, _ -> {});
+                        new Relocator(
+                            services, CodeCache.policy(policy), narrowUsesReserve, _ -> {});
                     relocate(part, relocator, proceed);
                     compacted += relocator.movedBytes() > 0 ? part.size() : 0;
                   }));

@@ -33,7 +33,8 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       boolean primary,
       int share,
       int shares,
-      long narrowChunks, boolean reencodeInReserve,
+      long narrowChunks,
+      boolean reencodeInReserve,
       boolean hasSchedules,
       long compactionRequests)
       implements MonitorReply {}
