@@ -63,8 +63,7 @@ public final class MaintenanceProcess implements AutoCloseable {
     this.master = master;
     Credentials credentials = settings.credentials();
     command =
-        JavaCommand.server(
-            JavaCommand.Kind.FULL,
+        JavaCommand.transfer(
             MEMORY,
             List.of(
                 COMMAND,

@@ -80,6 +80,11 @@ public final class JavaCommand {
     return server(Kind.FULL, "nbd", memory, arguments);
   }
 
+  /** Like {@link #server}, for a process that copies data in large requests. */
+  public static List<String> transfer(Memory memory, List<String> arguments) {
+    return server(Kind.FULL, "transfer", memory, arguments);
+  }
+
   /** Like {@link #server}, for an S3 gateway, which returns freed memory sooner. */
   public static List<String> s3Gateway(Memory memory, List<String> arguments) {
     return server(Kind.FULL, "s3", memory, arguments);
