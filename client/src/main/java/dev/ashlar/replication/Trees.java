@@ -9,11 +9,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeRemoval;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 
 /** Deletes and clones whole trees. Neither is atomic. */
 public record Trees(AshlarFileSystem fs, World world) {
@@ -57,58 +55,23 @@ public record Trees(AshlarFileSystem fs, World world) {
     }
     requireNoSnapshots(top.inode());
     try (OrderedTasks tasks = new OrderedTasks(world)) {
-      MasterReply.Entry entry = new MasterReply.Entry(name, top);
-      Removal removal =
-          new Removal(
-              fs, tasks, new ArrayList<>(List.of(new Link(parent, entry))), new HashSet<>());
-      Subtrees.walk(Subtrees.committed(fs), parent, "/", entry, removal);
-      tasks.drain();
-    }
-  }
-
-  private record Link(long parent, MasterReply.Entry entry) {}
-
-  /**
-   * Unlinks files concurrently, and removes each directory after its content.
-   *
-   * @param open the directories from the top to the current one
-   * @param moved the inodes of the directories that are no longer in the tree, and so are kept
-   */
-  private record Removal(AshlarFileSystem fs, OrderedTasks tasks, List<Link> open, Set<Long> moved)
-      implements Subtrees.Visitor {
-    /** Bounds the lookups for each directory of a very deep tree. */
-    private static final int MAX_CHECKED_LEVELS = 16;
-
-    @Override
-    public boolean visit(long parent, String path, MasterReply.Entry entry) throws IOException {
-      if (moved.contains(parent)) {
-        return false;
-      }
-      if (!entry.attr().isDirectory()) {
-        tasks.run(() -> fs.unlink(parent, entry.name()));
-        return false;
-      }
-      open.add(new Link(parent, entry));
-      for (Link link : open.subList(Math.max(0, open.size() - MAX_CHECKED_LEVELS), open.size())) {
-        if (moved.contains(link.parent)
-            || !Subtrees.isInPlace(
-                link.entry.attr(), () -> fs.lookup(link.parent, link.entry.name()))) {
-          moved.add(link.entry.attr().inode());
+      new TreeRemoval() {
+        @Override
+        protected Attr lookup(long directory, String entry) throws AshlarException {
+          return fs.lookup(directory, entry);
         }
-      }
-      if (moved.remove(entry.attr().inode())) {
-        open.removeLast();
-        return false;
-      }
-      return true;
-    }
 
-    @Override
-    public void leave(long parent, String path, MasterReply.Entry directory) throws IOException {
-      open.removeLast();
-      if (!moved.remove(directory.attr().inode())) {
-        tasks.then(() -> fs.rmdir(parent, directory.name()));
-      }
+        @Override
+        protected void unlink(long directory, String path, String entry) throws IOException {
+          tasks.run(() -> fs.unlink(directory, entry));
+        }
+
+        @Override
+        protected void rmdir(long directory, String path, String entry) throws IOException {
+          tasks.then(() -> fs.rmdir(directory, entry));
+        }
+      }.run(Subtrees.committed(fs), parent, "/", new MasterReply.Entry(name, top));
+      tasks.drain();
     }
   }
 

@@ -9,7 +9,6 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
-import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -18,18 +17,19 @@ import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeRemoval;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.Nullable;
 
 /** rm: removes files and trees. */
 public final class RmCommand extends FileCommand {
   private static final int PARALLEL = 64;
-
-  /** Longer paths are slow to resolve, and the masters refuse very long ones. */
-  private static final int MAX_RESOLVED_PATH = 1024;
 
   public RmCommand() {
     super(
@@ -71,12 +71,21 @@ public final class RmCommand extends FileCommand {
     }
   }
 
-  /**
-   * Removes trees bottom-up. One thread walks, and parallel tasks unlink. The visitor's state for a
-   * directory is the failure count at the time it was entered.
-   */
-  record Removal(RemoteFiles files, Tasks tasks, Progress progress)
-      implements TreeWalk.Visitor<Long> {
+  /** Reports each failure and goes on. One thread walks, and parallel tasks unlink. */
+  static final class Removal extends TreeRemoval {
+    private final RemoteFiles files;
+    private final Tasks tasks;
+    private final Progress progress;
+
+    /** For each open directory, the number of failures before it was entered. */
+    private final Deque<Long> earlierFailures = new ArrayDeque<>();
+
+    Removal(RemoteFiles files, Tasks tasks, Progress progress) {
+      this.files = files;
+      this.tasks = tasks;
+      this.progress = progress;
+    }
+
     /**
      * Checks all operands before removing any. {@link #operand} reports paths that do not resolve.
      */
@@ -129,41 +138,59 @@ public final class RmCommand extends FileCommand {
         }
         remove(r.parent(), r.name(), false);
       } else if (recursive) {
-        TreeWalk.Node root = new TreeWalk.Node(r.parent(), r.name(), path, r.attr());
-        TreeWalk.walk(files::listPresent, tasks, root, tasks.failures(), this);
+        run(this::open, r.parent(), path, new MasterReply.Entry(r.name(), r.attr()));
       } else {
         throw new FailedException(
             path + " is a directory; use rm -r to remove it and its contents");
       }
     }
 
-    @Override
-    public @Nullable Long enter(TreeWalk.Node directory, Long parent) throws IOException {
-      return Subtrees.isInPlace(directory.attr(), () -> lookUp(directory))
-          ? tasks.failures()
-          : null;
+    private Subtrees.Cursor open(String path, MasterReply.Entry directory) {
+      earlierFailures.push(tasks.failures());
+      Iterator<MasterReply.Entry> entries = files.listPresent(directory.attr().inode());
+      return current -> {
+        try {
+          return !tasks.stopped() && entries.hasNext() ? entries.next() : null;
+        } catch (UncheckedIOException e) {
+          tasks.failed(current, e);
+          return null;
+        }
+      };
     }
 
     @Override
-    public void entry(TreeWalk.Node entry, Long parent) throws IOException {
-      if (!entry.attr().isDirectory()) {
-        tasks.start(entry.path(), () -> remove(entry.parent(), entry.name(), false));
+    public boolean visit(long parent, String path, MasterReply.Entry entry) throws IOException {
+      try {
+        return super.visit(parent, path, entry);
+      } catch (AshlarException e) {
+        tasks.failed(path, e);
+        return false;
       }
     }
 
     @Override
-    public void leave(TreeWalk.Node directory, Long earlierFailures) throws IOException {
+    public void leave(long parent, String path, MasterReply.Entry directory) {
+      tasks.guard(path, () -> super.leave(parent, path, directory));
+      earlierFailures.pop();
+    }
+
+    @Override
+    protected Attr lookup(long parent, String name) throws AshlarException {
+      return files.lookup(parent, name);
+    }
+
+    @Override
+    protected void unlink(long parent, String path, String name) throws IOException {
+      tasks.start(path, () -> remove(parent, name, false));
+    }
+
+    @Override
+    protected void rmdir(long parent, String path, String name) throws IOException {
       tasks.join();
       // After a failure below, "not empty" for every ancestor would add no information.
-      if (!tasks.stopped() && tasks.failures() == earlierFailures) {
-        remove(directory.parent(), directory.name(), true);
+      if (!tasks.stopped() && tasks.failures() == earlierFailures.element()) {
+        remove(parent, name, true);
       }
-    }
-
-    private Attr lookUp(TreeWalk.Node directory) throws AshlarException {
-      return directory.path().length() <= MAX_RESOLVED_PATH
-          ? files.resolve(directory.path(), false).attr()
-          : files.lookup(directory.parent(), directory.name());
     }
 
     /** An entry that another client has already removed is not an error. */

@@ -2,10 +2,6 @@ package dev.ashlar.replication.internal;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Entry;
 import java.io.IOException;
@@ -102,18 +98,5 @@ public final class Subtrees {
             return entry;
           }
         };
-  }
-
-  /**
-   * Whether a lookup still finds a listed directory. A recursive delete must check this before it
-   * descends, because another client may have moved the directory in order to keep it.
-   */
-  public static boolean isInPlace(Attr directory, Calls.Call<Attr, AshlarException> lookup)
-      throws AshlarException {
-    return Calls.orElse(
-        () -> lookup.run().inode() == directory.inode(),
-        false,
-        ErrorCode.NOT_FOUND,
-        ErrorCode.NOT_DIRECTORY);
   }
 }

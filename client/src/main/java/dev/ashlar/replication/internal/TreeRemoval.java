@@ -1,0 +1,77 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply.Entry;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Deletes a tree from the bottom up, as the visitor of a {@link Subtrees} walk. A directory that
+ * another client moves away before its turn is kept, with everything below it.
+ */
+public abstract class TreeRemoval implements Subtrees.Visitor {
+  /** Deeper down, only the directory itself is checked, which bounds the lookups. */
+  private static final int MAX_CHECKED_LEVELS = 32;
+
+  private record Link(long parent, Entry entry) {}
+
+  /** The directories from the top to the current one. */
+  private final List<Link> open = new ArrayList<>();
+
+  /** The inodes of the open directories that are no longer in the tree. */
+  private final Set<Long> moved = new HashSet<>();
+
+  protected abstract Attr lookup(long parent, String name) throws AshlarException;
+
+  /** May return before the file is gone. */
+  protected abstract void unlink(long parent, String path, String name) throws IOException;
+
+  /** Must take effect after all earlier calls. */
+  protected abstract void rmdir(long parent, String path, String name) throws IOException;
+
+  public final void run(Subtrees.Lister lister, long parent, String path, Entry top)
+      throws IOException {
+    open.add(new Link(parent, top));
+    Subtrees.walk(lister, parent, path, top, this);
+  }
+
+  @Override
+  public boolean visit(long parent, String path, Entry entry) throws IOException {
+    if (moved.contains(parent)) {
+      return false;
+    }
+    if (!entry.attr().isDirectory()) {
+      unlink(parent, path, entry.name());
+      return false;
+    }
+    for (Link link : open.size() < MAX_CHECKED_LEVELS ? open : List.<Link>of()) {
+      if (moved.contains(link.parent) || !isInPlace(link)) {
+        moved.add(link.entry.attr().inode());
+      }
+    }
+    Link link = new Link(parent, entry);
+    return !moved.contains(parent) && isInPlace(link) && open.add(link);
+  }
+
+  @Override
+  public void leave(long parent, String path, Entry directory) throws IOException {
+    open.removeLast();
+    if (!moved.remove(directory.attr().inode())) {
+      rmdir(parent, path, directory.name());
+    }
+  }
+
+  private boolean isInPlace(Link link) throws AshlarException {
+    return Calls.orElse(
+        () -> lookup(link.parent, link.entry.name()).inode() == link.entry.attr().inode(),
+        false,
+        ErrorCode.NOT_FOUND,
+        ErrorCode.NOT_DIRECTORY);
+  }
+}
