@@ -467,7 +467,7 @@ class RebuildTest {
     assertTrue(f.master.result(delete).outcome().startsWith("TIMEOUT"));
     hangs.set(false);
     assertEquals("", stored.rebuild(2, stored.without(2), stored.chunk.roots).outcome());
-    assertEquals(List.of(), List.copyOf(held), "It would be deleted now");
+    assertEquals(List.of(), List.copyOf(held), "A pending deletion would remove the rebuilt block");
     stored.assertRebuilt(2);
   }
 
@@ -597,6 +597,11 @@ class RebuildTest {
     }
   }
 
+  /**
+   * A writer committed wrong parity with a matching checksum root. A data block is still rebuilt,
+   * from other sources. Rebuilding the parity block fails, because the correct bytes do not match
+   * the committed root, and the server sends the correct root to the master.
+   */
   @Test
   void aWrongParityBlockDoesNotStopTheRebuildOfOthers() throws Exception {
     for (int wrong = 3; wrong < 6; wrong++) {

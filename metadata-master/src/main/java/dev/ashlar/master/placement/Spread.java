@@ -44,7 +44,9 @@ public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
     while (perDomain < width && positions(hostsByDomain, perDomain, width) < width) {
       perDomain++;
     }
-    // Domains come first: each takes perDomain - 1 blocks even if it has a single host.
+    // Placement balances domains before hosts: it fills every domain to perDomain - 1 blocks, if
+    // its disks allow, before any domain gets another. Find the lowest host limit that fits all
+    // blocks and does not restrict that filling. A host limit of width means no limit.
     int perHost = 1;
     while (perHost < perDomain
         && (positions(hostsByDomain, perDomain, perHost) < width
@@ -55,6 +57,7 @@ public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
     return new Spread(perDomain, perHost);
   }
 
+  /** Returns how many blocks fit, one per disk, within these limits per domain and per host. */
   private static int positions(
       Map<String, Map<String, Integer>> hostsByDomain, int perDomain, int perHost) {
     int positions = 0;

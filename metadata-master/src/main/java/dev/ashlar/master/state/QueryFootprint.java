@@ -25,7 +25,10 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
 
   /** The content whose location the answer can reveal. */
   public sealed interface Content {
-    /** No content, that of named files, or that of a scan, whose reply is filtered. */
+    /**
+     * BackupGuard need not check the query. It reveals no data locations, or reaches files only by
+     * name (backups have none), or is a scan whose reply BackupGuard filters.
+     */
     record Named() implements Content {}
 
     record File(long inode, long version) implements Content {}
@@ -57,7 +60,8 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           new QueryFootprint(NONE.delegations, new Content.Chunk(m.group(), m.chunk(), false));
       case ExtentRequest.GetLiveRanges m ->
           new QueryFootprint(NONE.delegations, new Content.Chunk(m.group(), m.chunk(), true));
-      // These show committed state only. A wrapper's query is declared by itself.
+      // These read only committed state, so they recall no delegations. For NodeRequest.Query,
+      // FileQueries unwraps the inner query and uses that query's footprint.
       case MasterRequest.ScanFiles _,
           MasterRequest.ListPacks _,
           MasterRequest.GetPack _,

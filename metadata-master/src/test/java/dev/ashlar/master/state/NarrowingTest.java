@@ -76,7 +76,9 @@ class NarrowingTest {
   @Test
   void reencodingUsesTheReserveOnlyIfEveryFullDiskHoldsNarrowChunks() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("mirror-2-64k-8128k", 2, 1);
-    new Placement(c.topology(), c.view()).missingGroups(c.world.policy, true).forEach(c.world::apply);
+    new Placement(c.topology(), c.view())
+        .missingGroups(c.world.policy, true)
+        .forEach(c.world::apply);
     c.write(1);
     c.addDisks("h3", "", 1, PlannedCluster.GIB);
     c.setHost("h2", Health.FULL);

@@ -152,7 +152,7 @@ class ManyWatchersTest {
 
   @Test
   @Tag("slow")
-  void watchersOfTheWholeTreeGetEveryChangeInBatches() throws Exception {
+  void watchersOfTheWholeTreeGetEveryChange() throws Exception {
     assertEquals(
         List.of(CHANGES + 1),
         changeAndCount(
