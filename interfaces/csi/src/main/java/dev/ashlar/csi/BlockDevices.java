@@ -1,5 +1,6 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.linux.Programs;
 import dev.ashlar.csi.v1.RunResponse;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.mount.linux.KernelMount;
@@ -102,11 +103,10 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
 
   /** The type of the file system or of the partition table; empty for none. */
   private static String signature(String device) throws IOException, InterruptedException {
-    RunResponse result =
-        Programs.run(List.of("blkid", "-p", "-s", "TYPE", "-s", "PTTYPE", "-o", "value", device));
-    return result.getExitCode() == BLKID_FOUND_NOTHING
+    Programs.Result result = Programs.run(List.of("blkid", "-p", "-s", "TYPE", "-s", "PTTYPE", "-o", "value", device));
+    return result.exitCode() == BLKID_FOUND_NOTHING
         ? ""
-        : Programs.checked("blkid", result).replace('\n', ' ');
+        : result.checked("blkid").replace('\n', ' ');
   }
 
   /**
@@ -155,9 +155,9 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
   /** Checks and grows an unmounted ext4. Unlike online growth, this is not journaled. */
   private static void growUnmountedExt4(String device) throws IOException, InterruptedException {
     if (hasRoomForExt4(device)) {
-      RunResponse check = Programs.run(List.of("e2fsck", "-f", "-p", device));
-      if (check.getExitCode() > E2FSCK_CORRECTED) {
-        throw new IOException("e2fsck failed: " + check.getOutput() + " " + check.getErrors());
+      Programs.Result check = Programs.run(List.of("e2fsck", "-f", "-p", device));
+      if (check.exitCode() > E2FSCK_CORRECTED) {
+        throw new IOException("e2fsck failed: " + check.output() + " " + check.errors());
       }
       var _ = Programs.output("resize2fs", device);
     }

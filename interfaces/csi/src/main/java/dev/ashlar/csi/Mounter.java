@@ -1,5 +1,6 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.linux.Programs;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.csi.v1.RunRequest;
 import dev.ashlar.csi.v1.RunResponse;
@@ -28,7 +29,7 @@ interface Mounter {
     if (result.getExitCode() == ExitCode.USAGE) {
       throw Refusals.invalid(result.getErrors());
     }
-    return Programs.checked("ashlar " + arguments[0], result);
+    return new Programs.Result(result.getExitCode(), result.getOutput(), result.getErrors()).checked("ashlar " + arguments[0]);
   }
 
   /**
@@ -44,10 +45,8 @@ interface Mounter {
           || !Set.of("volume", "mount", "umount").contains(arguments.getFirst())) {
         throw Refusals.invalid("The mounter does not run " + arguments);
       }
-      return Programs.run(
-          Stream.of(List.of("setsid", "--wait"), program, arguments)
-              .flatMap(List::stream)
-              .toList());
+      Programs.Result result = Programs.run(Stream.of(List.of("setsid", "--wait"), program, arguments).flatMap(List::stream).toList());
+      return RunResponse.newBuilder().setExitCode(result.exitCode()).setOutput(result.output()).setErrors(result.errors()).build();
     };
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.linux.Programs;
 import dev.ashlar.csi.v1.Empty;
 import dev.ashlar.csi.v1.ExpandResponse;
 import dev.ashlar.csi.v1.NodeInfo;

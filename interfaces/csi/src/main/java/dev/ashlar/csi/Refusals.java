@@ -1,5 +1,6 @@
 package dev.ashlar.csi;
 
+import java.util.concurrent.TimeoutException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
@@ -42,8 +43,10 @@ final class Refusals {
     if (failure instanceof StatusRuntimeException known) {
       return known.getStatus();
     }
-    Status status =
-        switch (failure instanceof AshlarException e ? e.code() : ErrorCode.INTERNAL) {
+    if (failure.getCause() instanceof TimeoutException && !(failure instanceof AshlarException)) {
+      return Status.DEADLINE_EXCEEDED.withDescription(failure.getMessage());
+    }
+    Status status = switch (failure instanceof AshlarException e ? e.code() : ErrorCode.INTERNAL) {
           case NOT_FOUND -> Status.NOT_FOUND;
           case INVALID, NAME_TOO_LONG -> Status.INVALID_ARGUMENT;
           case TOO_LARGE -> Status.OUT_OF_RANGE;

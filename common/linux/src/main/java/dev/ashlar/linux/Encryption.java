@@ -1,0 +1,73 @@
+package dev.ashlar.linux;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Finds out from sysfs whether dm-crypt encrypts what is written to a path. */
+public final class Encryption {
+  private Encryption() {}
+
+  /** A path that does not exist counts as its nearest parent that does. */
+  public static boolean covers(Path path) throws IOException {
+    Path existing = path.toAbsolutePath();
+    while (!Files.exists(existing) && existing.getParent() != null) {
+      existing = existing.getParent();
+    }
+    Path real = existing.toRealPath();
+    MountEntry mount =
+        MountEntry.all().reversed().stream()
+            .filter(entry -> real.startsWith(entry.point()))
+            .findFirst()
+            .orElse(null);
+    if (mount == null) {
+      return false;
+    }
+    Path device = Path.of("/sys/dev/block", mount.device());
+    if (Files.exists(device)) {
+      return isEncrypted(device);
+    }
+    // btrfs reports no real device number, and may span several devices.
+    if (mount.type().equals("btrfs") && Files.exists(Path.of(mount.source()))) {
+      Path name = Path.of(mount.source()).toRealPath().getFileName();
+      for (Path fileSystem : list(Path.of("/sys/fs/btrfs"))) {
+        if (Files.exists(fileSystem.resolve("devices").resolve(name))) {
+          return allEncrypted(fileSystem.resolve("devices"));
+        }
+      }
+    }
+    return false;
+  }
+
+  /** Follows a device's directory in sysfs down through partitions, LVM and software RAID. */
+  static boolean isEncrypted(Path device) throws IOException {
+    Path uuid = device.resolve("dm/uuid");
+    if (Files.exists(uuid) && Files.readString(uuid).matches("(?s)CRYPT-(LUKS|PLAIN).*")) {
+      return true;
+    }
+    return Files.exists(device.resolve("partition"))
+        ? isEncrypted(device.toRealPath().resolve(".."))
+        : allEncrypted(device.resolve("slaves"));
+  }
+
+  private static boolean allEncrypted(Path directory) throws IOException {
+    List<Path> devices = list(directory);
+    for (Path device : devices) {
+      if (!isEncrypted(device)) {
+        return false;
+      }
+    }
+    return !devices.isEmpty();
+  }
+
+  private static List<Path> list(Path directory) throws IOException {
+    if (!Files.isDirectory(directory)) {
+      return List.of();
+    }
+    try (Stream<Path> entries = Files.list(directory)) {
+      return entries.toList();
+    }
+  }
+}

@@ -1,0 +1,61 @@
+package dev.ashlar.linux;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeoutException;
+
+/** Runs a program of this host to its end, without input and without a shell. */
+public final class Programs {
+  public static final Duration TIMEOUT = Duration.ofMinutes(10);
+
+  public record Result(int exitCode, String output, String errors) {
+    /** Returns the output of a program that must have succeeded. */
+    public String checked(String program) throws IOException {
+      if (exitCode != 0) {
+        throw new IOException(program + " failed: " + errors);
+      }
+      return output;
+    }
+  }
+
+  private Programs() {}
+
+  /**
+   * The output goes to files, because a process that stays in the background would keep a pipe
+   * open. After {@link #TIMEOUT}, the cause of the failure is a {@link TimeoutException}.
+   */
+  public static Result run(List<String> command) throws IOException, InterruptedException {
+    Path output = Files.createTempFile("ashlar", ".out");
+    Path errors = Files.createTempFile("ashlar", ".err");
+    try {
+      Process process =
+          new ProcessBuilder(command)
+              .redirectOutput(output.toFile())
+              .redirectError(errors.toFile())
+              .start();
+      process.getOutputStream().close();
+      if (!process.waitFor(TIMEOUT)) {
+        process.destroyForcibly();
+        throw new IOException(command + " did not end", new TimeoutException());
+      }
+      return new Result(process.exitValue(), text(output), text(errors));
+    } finally {
+      Files.delete(output);
+      Files.delete(errors);
+    }
+  }
+
+  /** Returns the output of a program that must succeed. */
+  public static String output(String... command) throws IOException, InterruptedException {
+    return run(List.of(command)).checked(command[0]);
+  }
+
+  private static String text(Path file) throws IOException {
+    return new String(Files.readAllBytes(file), UTF_8).strip();
+  }
+}
