@@ -52,7 +52,8 @@ public final class Logs {
   public static void toStandardError() {
     removeHandlers();
     ConsoleHandler handler = new ConsoleHandler();
-    handler.setFormatter(new LogLineFormatter());
+    handler.setFormatter(
+        JournalFormatter.isConnected() ? new JournalFormatter() : new LogLineFormatter());
     install(handler);
   }
 
