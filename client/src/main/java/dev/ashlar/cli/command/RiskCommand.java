@@ -98,8 +98,7 @@ public final class RiskCommand extends DescribedCommand {
     }
   }
 
-  private static Set<ClusterStatus.Disk> select(AshlarFileSystem fs, List<LossSelector> selectors)
-      throws UsageException, IOException {
+  static ClusterStatus leaderStatus(AshlarFileSystem fs) throws IOException {
     try {
       var _ = fs.admin().health(); // waits out an election: only the leader's status lists disks
     } catch (AshlarException e) {
@@ -111,6 +110,12 @@ public final class RiskCommand extends DescribedCommand {
     if (!status.answeredBy().equals(status.leader())) {
       throw new FailedException("The masters are electing a leader: try again");
     }
+    return status;
+  }
+
+  private static Set<ClusterStatus.Disk> select(AshlarFileSystem fs, List<LossSelector> selectors)
+      throws UsageException, IOException {
+    ClusterStatus status = leaderStatus(fs);
     Set<ClusterStatus.Disk> disks = new LinkedHashSet<>();
     for (LossSelector selector : selectors) {
       disks.addAll(selector.disks(status));
@@ -118,8 +123,7 @@ public final class RiskCommand extends DescribedCommand {
     return disks;
   }
 
-  private static Result analyze(AshlarFileSystem fs, Set<ClusterStatus.Disk> disks)
-      throws AshlarException {
+  static Result analyze(AshlarFileSystem fs, Set<ClusterStatus.Disk> disks) throws AshlarException {
     long[] ids = disks.stream().mapToLong(ClusterStatus.Disk::id).toArray();
     Map<String, Boolean> paths = new TreeMap<>();
     long chunks = 0;

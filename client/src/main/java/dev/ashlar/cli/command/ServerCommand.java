@@ -20,6 +20,7 @@ final class ServerCommand extends LifecycleCommand {
         Drains and maintenance survive restarts, and every action can be repeated.
         """,
         "bin/ashlar server list",
+        "bin/ashlar server ok-to-stop",
         "bin/ashlar server maintenance server-2 --for 30m",
         "bin/ashlar server drain server-3 --wait",
         "bin/ashlar server resume server-2",
@@ -30,6 +31,7 @@ final class ServerCommand extends LifecycleCommand {
   public List<Action> subcommands() {
     return List.of(
         listAction(),
+        StopCheck.ACTION,
         drainAction("NAME"),
         change(
             "maintenance NAME",

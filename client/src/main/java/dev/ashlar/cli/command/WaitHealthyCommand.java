@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar wait-healthy}: waits until every chunk has full redundancy. */
 public final class WaitHealthyCommand extends DescribedCommand {
@@ -28,12 +29,12 @@ public final class WaitHealthyCommand extends DescribedCommand {
 
   public WaitHealthyCommand() {
     super(
-        "wait-healthy [--timeout 120s]",
-        "wait until every chunk has full redundancy",
+        "wait-healthy [--timeout 120s] [--data-only]",
+        "wait until the data and the masters have full redundancy",
         """
-        Exits with 0 once every chunk has all its blocks in service, no rebuild is pending, and every
-        server that is up has sent a heartbeat since the command started. Exits with 1 on timeout.
-        Only redundancy is checked: 'ashlar health' also reports full disks, missing masters and more.
+        Exits with 0 once every chunk has all its blocks in service, no rebuild is pending, every server that is up
+        has sent a heartbeat since the command started, and every master has caught up. Exits with 1 on timeout.
+        Only redundancy is checked: 'ashlar health' also reports full disks and more.
         """,
         "bin/ashlar wait-healthy --timeout 10m && echo fully redundant");
   }
@@ -43,7 +44,8 @@ public final class WaitHealthyCommand extends DescribedCommand {
     return Connection.options()
         .addOption(
             CommandOptions.value(
-                "timeout", "TIME", "maximum wait, such as 500ms, 90s or 2m (default 120s)"));
+                "timeout", "TIME", "maximum wait, such as 500ms, 90s or 2m (default 120s)"))
+        .addOption(CommandOptions.flag("data-only", "do not wait for masters that are down"));
   }
 
   @Override
@@ -53,11 +55,12 @@ public final class WaitHealthyCommand extends DescribedCommand {
     Duration masterDeadline =
         timeout.compareTo(MASTER_DEADLINE) < 0 && !timeout.isZero() ? timeout : MASTER_DEADLINE;
     long start = System.nanoTime();
-    try (Connection connection = Connection.open(in, masterDeadline)) {
+    try (Connection connection = Connection.open(in, masterDeadline);
+        MasterPoll masters = in.has("data-only") ? null : new MasterPoll(in)) {
       long deadline = start + timeout.toNanos();
       Bar bar = new Bar(in.terminal());
       while (true) {
-        String missing = poll(connection, start);
+        String missing = poll(connection, masters, start);
         if (missing.isEmpty()) {
           bar.erase();
           return ExitCode.GOOD;
@@ -74,10 +77,17 @@ public final class WaitHealthyCommand extends DescribedCommand {
     }
   }
 
-  private static String poll(Connection connection, long start) throws IOException {
+  private static String poll(Connection connection, @Nullable MasterPoll masters, long start)
+      throws IOException {
     long elapsedMs = (System.nanoTime() - start) / 1_000_000; // taken before the request
     try {
-      return missing(connection.fs().admin().status(), elapsedMs);
+      ClusterStatus status = connection.fs().admin().status();
+      String missing = missing(status, elapsedMs);
+      List<String> behind =
+          masters == null || !missing.isEmpty() ? List.of() : masters.behind(status);
+      return behind.isEmpty()
+          ? missing
+          : "these masters are down or catching up: " + String.join(", ", behind);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.UNSUPPORTED_VERSION || e.code() == ErrorCode.PERMISSION) {
         throw e;

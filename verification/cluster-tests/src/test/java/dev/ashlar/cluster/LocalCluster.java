@@ -167,7 +167,7 @@ final class LocalCluster implements AutoCloseable {
   }
 
   void awaitHealthy() {
-    run("wait-healthy", "--timeout", "150s").mustSucceed();
+    run("wait-healthy", "--timeout", "150s", "--data-only").mustSucceed();
   }
 
   /** Surplus blocks are collected in the background; any other problem fails at once. */

@@ -1,5 +1,7 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
@@ -38,8 +40,10 @@ final class RollingRestartTest {
         awaitProgress(load);
         for (int i = 1; i <= 3; i++) {
           cluster.stopMaster(i);
+          assertEquals(1, cluster.run("wait-healthy", "--timeout=1s").exit());
           awaitProgress(load);
           cluster.start();
+          cluster.run("wait-healthy").mustSucceed();
         }
         for (int i = 1; i <= 4; i++) {
           cluster.stopServer(i);
