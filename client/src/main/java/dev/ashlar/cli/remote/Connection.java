@@ -40,7 +40,7 @@ public final class Connection implements AutoCloseable {
             CommandOptions.value(
                 OPTION,
                 "HOST:PORT,...",
-                "master addresses (default: $" + VARIABLE + " or " + LOCAL + ")"))
+                "master addresses (default: $" + VARIABLE + ", client.conf or " + LOCAL + ")"))
         .addOption(CredentialsOption.option());
   }
 
@@ -60,7 +60,12 @@ public final class Connection implements AutoCloseable {
   public static ClientConfig config(Invocation in) throws UsageException {
     String given = in.text(OPTION);
     String variable = in.terminal().variable(VARIABLE);
-    String cluster = given != null ? given : variable != null ? variable : LOCAL;
+    HostDefaults defaults =
+        given == null && variable == null ? HostDefaults.load(in.terminal()) : null;
+    String cluster =
+        given != null
+            ? given
+            : variable != null ? variable : defaults != null ? defaults.cluster() : LOCAL;
     try {
       return ClientConfig.of(cluster).withOwner(ownId("unix:uid"), ownId("unix:gid"));
     } catch (IllegalArgumentException e) {
