@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,6 +54,18 @@ class ServerStartTest {
         output.contains("Cannot load the LMDB library from " + dir.resolve("missing")), output);
     assertFalse(output.contains("empty the directory"), output);
     assertEquals("synced", Files.readString(dir.resolve("disk/index/boot")));
+  }
+
+  @Test
+  void serversRefuseDirectoriesThatAreNotEncrypted() throws IOException {
+    Path memory = Path.of("/dev/shm/ashlar-never-created");
+    for (String line :
+        List.of(
+            "master --name=m --client=127.0.0.1:0 --raft=127.0.0.1:0 --dir=$D",
+            "chunk-server --name=s --listen=127.0.0.1:0 --masters=127.0.0.1:0 --disk=$D")) {
+      CommandResult.run(line + " --require-encryption --check-config", memory, Map.of())
+          .expect(1, memory + " is not encrypted");
+    }
   }
 
   private Process start(String... jvmFlags) throws IOException {

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
@@ -21,13 +22,16 @@ import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,10 +67,13 @@ public final class ChunkServer implements AutoCloseable {
   private final TaskRunner tasks;
   private final BlockReporter reporter;
 
-  /** One per disk in service, in the same order. A disk that opens late is appended later. */
-  private final List<DiskMonitor> monitors = new CopyOnWriteArrayList<>();
-
-  private final List<ParityWorker> parityWorkers = new CopyOnWriteArrayList<>();
+  private final Map<ServedDisk, DiskMonitor> monitors =
+      Collections.synchronizedMap(new LinkedHashMap<>());
+  private final Map<ServedDisk, ParityWorker> parityWorkers =
+      Collections.synchronizedMap(new LinkedHashMap<>());
+  private final AtomicReference<@Nullable List<DiskDir>> nextDisks = new AtomicReference<>();
+  private final boolean requiresEncryption;
+  private volatile List<String> knownMasters = List.of();
   private final ParityRepair parityRepair;
 
   private @Nullable DiskSet openDisks;
@@ -97,7 +104,16 @@ public final class ChunkServer implements AutoCloseable {
   /** As {@link #start(ChunkServerConfig)}, with mutual TLS if there are credentials. */
   public static ChunkServer start(ChunkServerConfig config, @Nullable Credentials credentials)
       throws IOException {
-    return start(config, new RealChunkServerEnvironment(credentials));
+    return start(config, credentials, false);
+  }
+
+  /**
+   * @param requireEncryption whether to refuse a disk that dm-crypt does not encrypt
+   */
+  public static ChunkServer start(
+      ChunkServerConfig config, @Nullable Credentials credentials, boolean requireEncryption)
+      throws IOException {
+    return start(config, new RealChunkServerEnvironment(credentials, requireEncryption));
   }
 
   /** As {@link #start(ChunkServerConfig)}, with the given network, disks and clocks. */
@@ -110,6 +126,7 @@ public final class ChunkServer implements AutoCloseable {
       throws IOException {
     this.config = config;
     world = environment.world();
+    requiresEncryption = environment.requiresEncryption();
     listenHost = config.bind().getHostString();
     traffic = new TrafficMeter(config.name(), world::nanoTime);
     boot = world.secure().nextLong() >>> 1;
@@ -288,43 +305,66 @@ public final class ChunkServer implements AutoCloseable {
    * call.
    */
   private void startDiskMonitors() {
-    List<ServedDisk> all = disks.all();
-    for (ServedDisk d : all.subList(monitors.size(), all.size())) {
-      DiskMonitor monitor =
-          new DiskMonitor(config.name(), d, config.timing(), outbox, this::requestHeartbeat, world);
+    for (ServedDisk d : disks.all()) {
       try {
-        monitor.start();
+        if (!monitors.containsKey(d)) {
+          DiskMonitor monitor =
+              new DiskMonitor(
+                  config.name(), d, config.timing(), outbox, this::requestHeartbeat, world);
+          monitor.start();
+          monitors.put(d, monitor);
+        }
+        parityWorkers.computeIfAbsent(d, _ -> new ParityWorker(config, d, parityRepair, world));
       } catch (OutOfMemoryError e) {
-        LOG.error("Cannot start the monitor thread for the disk in {}", d.path(), e);
+        LOG.error("Cannot start the threads that monitor the disk in {}", d.path(), e);
         return; // the next heartbeat tries again, and this one must not fail
-      }
-      monitors.add(monitor);
-    }
-    for (ServedDisk d : all.subList(parityWorkers.size(), all.size())) {
-      try {
-        parityWorkers.add(new ParityWorker(config, d, parityRepair, world));
-      } catch (OutOfMemoryError e) {
-        LOG.error("Cannot start the parity scrub thread for {}", d.path(), e);
-        return;
       }
     }
   }
 
   private boolean stopDiskMonitors() {
     boolean ended = true;
-    for (DiskMonitor monitor : monitors) {
-      ended &= monitor.stop();
-    }
-    for (ParityWorker worker : parityWorkers) {
-      ended &= worker.stop();
+    for (ServedDisk d : monitors.keySet().toArray(new ServedDisk[0])) {
+      ended &= stopMonitoring(d);
     }
     return ended;
   }
 
+  private boolean stopMonitoring(ServedDisk disk) {
+    DiskMonitor monitor = monitors.remove(disk);
+    ParityWorker worker = parityWorkers.remove(disk);
+    boolean ended = monitor == null || monitor.stop();
+    return (worker == null || worker.stop()) && ended;
+  }
+
+  /** Serves these directories from the next heartbeat on, and closes the disks in all others. */
+  public void setDisks(List<DiskDir> dirs) {
+    nextDisks.set(List.copyOf(dirs));
+    requestHeartbeat();
+  }
+
+  /** The masters' addresses as the leader has last listed them. Empty until then. */
+  public List<String> masters() {
+    return knownMasters;
+  }
+
+  private void release(ServedDisk disk) {
+    if (stopMonitoring(disk)) {
+      disk.store().close();
+    } else {
+      disk.store().end();
+    }
+    LOG.info("Disk {} in {} is no longer configured", DiskName.id(disk.id()), disk.path());
+  }
+
   /** Builds the next heartbeat. Heartbeat thread only. */
   private MasterRequest.Heartbeat heartbeat(HeartbeatOutbox.Batch batch) {
+    List<DiskDir> dirs = nextDisks.getAndSet(null);
+    for (ServedDisk d : dirs == null ? List.<ServedDisk>of() : disks.reconfigure(dirs)) {
+      var _ = world.start(config.name() + "-release-" + DiskName.id(d.id()), () -> release(d));
+    }
     startDiskMonitors();
-    monitors.forEach(DiskMonitor::detectHang);
+    List.copyOf(monitors.values()).forEach(DiskMonitor::detectHang);
     reportedBlank = disks.blank();
     reported = disks.reports();
     return new MasterRequest.Heartbeat(
@@ -343,7 +383,8 @@ public final class ChunkServer implements AutoCloseable {
         config.host(),
         reportedBlank,
         prober.takeResults(),
-        world.wallMs());
+        world.wallMs(),
+        requiresEncryption);
   }
 
   /**
@@ -352,7 +393,8 @@ public final class ChunkServer implements AutoCloseable {
   private void handleOrders(MasterReply.Orders orders) {
     long before = disks.cluster();
     disks.join(orders.cluster());
-    boolean formatted = disks.format(reportedBlank, orders.held(), world);
+    knownMasters = orders.masters();
+    boolean formatted = disks.format(reportedBlank, orders.held());
     for (ServedDisk d : disks.all()) {
       d.scrub().request(orders.scrubRequest());
       if (d.isUnbound()) {
@@ -508,7 +550,7 @@ public final class ChunkServer implements AutoCloseable {
       LOG.error(
           "A disk of chunk server {} is not responding: the disks stay open until the process ends",
           config.name());
-      open.end(config.name(), world);
+      open.end();
     }
   }
 }

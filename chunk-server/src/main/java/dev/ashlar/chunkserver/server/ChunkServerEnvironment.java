@@ -19,6 +19,11 @@ import org.jspecify.annotations.Nullable;
 public interface ChunkServerEnvironment {
   World world();
 
+  /** Whether {@link #open} refuses a directory that is not encrypted. */
+  default boolean requiresEncryption() {
+    return false;
+  }
+
   /** The credentials of all connections; null without TLS. */
   default @Nullable Credentials credentials() {
     return null;

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -53,9 +54,13 @@ final class DiskSet implements AutoCloseable {
   /** Longest delay of a heartbeat for disks that are being formatted. */
   private static final Duration FORMAT_TIMEOUT = Duration.ofSeconds(4);
 
+  private final String server;
+  private final FormatGate.Inspector inspector;
+  private final Opener opener;
+  private final World world;
   private final long waiting;
 
-  /** The disks in service. Append-only, so that callers can identify new disks by position. */
+  /** The disks in service. */
   private final List<ServedDisk> disks = new CopyOnWriteArrayList<>();
 
   /** The disks that are not in service, because they failed to open or are still opening. */
@@ -136,7 +141,12 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
-  private DiskSet(long waiting) {
+  private DiskSet(
+      String server, FormatGate.Inspector inspector, Opener opener, World world, long waiting) {
+    this.server = server;
+    this.inspector = inspector;
+    this.opener = opener;
+    this.world = world;
     this.waiting = waiting;
   }
 
@@ -163,15 +173,15 @@ final class DiskSet implements AutoCloseable {
     long startNs = world.nanoTime();
     DiskSet disks =
         new DiskSet(
+            server,
+            inspector,
+            opener,
+            world,
             Math.clamp(
                 Runtime.getRuntime().maxMemory() / 16 / dirs.size(),
                 MIN_QUEUED_BYTES,
                 MAX_QUEUED_BYTES));
-    for (DiskDir dir : dirs) {
-      Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
-      disks.openings.add(opening);
-      var _ = world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(opener));
-    }
+    dirs.forEach(disks::beginOpening);
     for (Opening opening : disks.openings) {
       try {
         await(opening, startNs, limit, world);
@@ -188,15 +198,7 @@ final class DiskSet implements AutoCloseable {
         throw new IOException(
             "Interrupted while the disks of chunk server " + server + " were opened", e);
       }
-      var _ =
-          opening.store.whenComplete((store, cause) -> {
-            if (cause == null) {
-              disks.serve(opening, store, world);
-            } else {
-              LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), cause);
-            }
-            opening.finished.complete(true);
-          });
+      disks.serveWhenOpen(opening);
     }
     // The order matters: a disk that opens concurrently joins the disks before it leaves the
     // openings.
@@ -212,6 +214,51 @@ final class DiskSet implements AutoCloseable {
           "Chunk server " + server + " has no usable disk: " + first.getMessage(), first);
     }
     return disks;
+  }
+
+  private Opening beginOpening(DiskDir dir) {
+    Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
+    openings.add(opening);
+    var _ = world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(opener));
+    return opening;
+  }
+
+  private void serveWhenOpen(Opening opening) {
+    var _ =
+        opening.store.whenComplete((store, cause) -> {
+          if (cause == null) {
+            serve(opening, store);
+          } else {
+            LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), cause);
+          }
+          opening.finished.complete(true);
+        });
+  }
+
+  /**
+   * Opens the directories that are new or have failed to open, and takes the disks of all others
+   * than {@code dirs} out of service.
+   *
+   * @return those disks, which the caller must close
+   */
+  synchronized List<ServedDisk> reconfigure(List<DiskDir> dirs) {
+    List<Path> wanted = dirs.stream().map(DiskDir::path).toList();
+    for (Opening opening : openings) {
+      if (opening.failed() || !wanted.contains(opening.dir.path())) {
+        openings.remove(opening);
+        opening.gate.close();
+      }
+    }
+    List<ServedDisk> released = disks.stream().filter(d -> !wanted.contains(d.path())).toList();
+    disks.removeAll(released);
+    for (DiskDir dir : dirs) {
+      if (!closed
+          && disks.stream().noneMatch(d -> d.path().equals(dir.path()))
+          && openings.stream().noneMatch(o -> o.dir.path().equals(dir.path()))) {
+        serveWhenOpen(beginOpening(dir));
+      }
+    }
+    return released;
   }
 
   private static void await(Opening opening, long startNs, Duration limit, World world)
@@ -234,9 +281,9 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
-  /** Puts a disk into service, or closes it if the server has shut down meanwhile. */
-  private synchronized void serve(Opening opening, BlockStore store, World world) {
-    if (closed) {
+  /** Puts a disk into service, or closes it if it is no longer wanted. */
+  private synchronized void serve(Opening opening, BlockStore store) {
+    if (closed || !openings.contains(opening)) {
       store.close();
       return;
     }
@@ -279,7 +326,7 @@ final class DiskSet implements AutoCloseable {
    *
    * @return whether there were any
    */
-  boolean format(List<BlankDisk> reported, List<DiskHold> holds, World world) {
+  boolean format(List<BlankDisk> reported, List<DiskHold> holds) {
     List<CompletableFuture<?>> formats = new ArrayList<>();
     for (BlankDisk blank : reported) {
       for (Opening opening : openings) {
@@ -416,7 +463,7 @@ final class DiskSet implements AutoCloseable {
    * Replaces {@link #close} when a disk hangs. All files stay open for their current users, but the
    * responsive disks write a checkpoint for a fast restart.
    */
-  synchronized void end(String server, World world) {
+  synchronized void end() {
     closed = true;
     openings.forEach(o -> o.gate.close());
     List<World.Running> ends = new ArrayList<>();

@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.linux.Encryption;
 import dev.ashlar.lmdb.LmdbLibrary;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
@@ -32,12 +33,20 @@ import org.jspecify.annotations.Nullable;
 final class RealChunkServerEnvironment implements ChunkServerEnvironment {
   private final @Nullable Credentials credentials;
 
+  private final boolean requiresEncryption;
+
   RealChunkServerEnvironment() {
-    this(null);
+    this(null, false);
   }
 
-  RealChunkServerEnvironment(@Nullable Credentials credentials) {
+  RealChunkServerEnvironment(@Nullable Credentials credentials, boolean requiresEncryption) {
     this.credentials = credentials;
+    this.requiresEncryption = requiresEncryption;
+  }
+
+  @Override
+  public boolean requiresEncryption() {
+    return requiresEncryption;
   }
 
   @Override
@@ -108,6 +117,9 @@ final class RealChunkServerEnvironment implements ChunkServerEnvironment {
 
   @Override
   public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+    if (requiresEncryption) {
+      Encryption.require(dir.path());
+    }
     DiskHome home = DiskHome.of(dir.path());
     known.accept(home.disk());
     long total = Files.getFileStore(dir.path()).getTotalSpace();

@@ -71,6 +71,28 @@ class DiskSetTest {
     }
   }
 
+  @Test
+  @Timeout(60)
+  void reconfiguringServesNewDisksAndReleasesOthers(@TempDir Path dir) throws IOException {
+    DiskDir kept = new DiskDir(dir.resolve("kept"), 0);
+    DiskDir dropped = new DiskDir(dir.resolve("dropped"), 0);
+    DiskDir added = new DiskDir(dir.resolve("added"), 0);
+    try (DiskSet disks =
+        DiskSet.open(
+            "s", List.of(kept, dropped), _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
+      List<ServedDisk> released = disks.reconfigure(List.of(kept, added));
+      assertEquals(List.of(dropped.path()), released.stream().map(ServedDisk::path).toList());
+      released.getFirst().store().close();
+      while (disks.all().size() < 2) {
+        Thread.onSpinWait();
+      }
+      assertEquals(
+          List.of(kept.path(), added.path()), disks.all().stream().map(ServedDisk::path).toList());
+      assertEquals(List.of(), disks.reconfigure(List.of(kept, added)));
+      assertEquals(2, disks.reports().size());
+    }
+  }
+
   /** Reading its log may take hours, and it may be the server's only disk. */
   @Test
   @Timeout(60)
@@ -156,7 +178,7 @@ class DiskSetTest {
     DiskSet disks = DiskSet.open("s", List.of(hangs, good), _ -> null, opener, RealWorld.INSTANCE);
     Path boot = good.path().resolve("index/boot");
     assertNotEquals("synced", Files.readString(boot));
-    Thread ending = Thread.ofPlatform().start(() -> disks.end("s", RealWorld.INSTANCE));
+    Thread ending = Thread.ofPlatform().start(() -> disks.end());
     while (!Files.readString(boot).equals("synced")) {
       Thread.onSpinWait();
     }

@@ -10,6 +10,15 @@ import java.util.stream.Stream;
 public final class Encryption {
   private Encryption() {}
 
+  /** Fails with a message for the operator unless the path is encrypted. */
+  public static void require(Path path) throws IOException {
+    if (!covers(path)) {
+      throw new IOException(
+          path
+              + " is not encrypted, which --require-encryption demands: unlock and mount its LUKS device");
+    }
+  }
+
   /** A path that does not exist counts as its nearest parent that does. */
   public static boolean covers(Path path) throws IOException {
     Path existing = path.toAbsolutePath();

@@ -2,27 +2,33 @@ package dev.ashlar.host.server;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.config.Addresses;
 import dev.ashlar.host.config.Setting;
+import dev.ashlar.linux.Encryption;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** {@code ashlar chunk-server}: runs one chunk server in the foreground. */
 public final class ChunkServerCommand extends DescribedCommand {
@@ -33,7 +39,7 @@ public final class ChunkServerCommand extends DescribedCommand {
     super(
         "chunk-server --name NAME --listen HOST:PORT --masters HOST:PORT,... --disk DIR[=SIZE]... [FLAG]...",
         "run a chunk server",
-        "Runs in the foreground until SIGTERM or Ctrl-C. Each --disk is a directory, ideally on its own device; SIZE limits the space used. An empty directory is formatted once the masters agree.",
+        "Runs in the foreground until SIGTERM or Ctrl-C; SIGHUP reads the disks from --config again. Each --disk is a directory, ideally on its own device; SIZE limits the space used. An empty directory is formatted once the masters agree.",
         "bin/ashlar chunk-server --name store-7 --listen 10.0.0.17:7430 --masters 10.0.0.1:7420,10.0.0.2:7420,10.0.0.3:7420 --disk /disks/a --disk /disks/b=4t",
         "bin/ashlar chunk-server --config /etc/ashlar/store-7.properties");
   }
@@ -53,6 +59,11 @@ public final class ChunkServerCommand extends DescribedCommand {
     options.addOption(
         CommandOptions.value(
             "masters", "HOST:PORT,...", "client addresses of the masters (default port 7420)"));
+    options.addOption(
+        CommandOptions.value(
+            "masters-file",
+            "FILE",
+            "keep the present masters' addresses in this file, and try them too at the next start"));
     options.addOption(
         Option.builder()
             .longOpt("disk")
@@ -107,6 +118,11 @@ public final class ChunkServerCommand extends DescribedCommand {
     ServerArguments a = ServerArguments.of(in, options());
     ChunkServerConfig config = config(a);
     Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
+    boolean encrypted = a.on(ServerArguments.REQUIRE_ENCRYPTION);
+    if (encrypted) {
+      requireEncryption(config.disks());
+    }
+    Path mastersFile = a.path("masters-file");
     String description = "Chunk server " + config.name();
     HttpSettings http =
         HttpOption.read(a, HttpOption.CHUNK_SERVER_PORT, a.ownAddress("listen", DEFAULT_PORT));
@@ -115,17 +131,51 @@ public final class ChunkServerCommand extends DescribedCommand {
         description,
         () ->
             HttpOption.serve(
-                http, credentials, monitor -> start(config, credentials, description, monitor)));
+                http,
+                credentials,
+                monitor -> {
+                  ChunkServer server = start(config, credentials, encrypted, description, monitor);
+                  if (mastersFile != null) {
+                    MastersFile.keep(mastersFile, server::masters);
+                  }
+                  if (in.has(ServerArguments.CONFIG)) {
+                    HangUpSignal.handle(() -> reloadDisks(in, server));
+                  }
+                  return server;
+                }));
   }
 
-  private static AutoCloseable start(
+  /** Some blank paths may be locked disks, which must not keep the others out of service. */
+  private static void requireEncryption(List<DiskDir> disks) throws IOException {
+    boolean anyEncrypted = false;
+    for (DiskDir disk : disks) {
+      anyEncrypted |= Encryption.covers(disk.path());
+    }
+    for (DiskDir disk : disks) {
+      if (!anyEncrypted || DiskHome.exists(disk.path())) {
+        Encryption.require(disk.path());
+      }
+    }
+  }
+
+  private void reloadDisks(Invocation in, ChunkServer server) {
+    try {
+      server.setDisks(config(ServerArguments.of(in, options())).disks());
+    } catch (UsageException | IOException e) {
+      LoggerFactory.getLogger(ChunkServerCommand.class)
+          .error("Keeping the present disks: {}", Program.explain(e));
+    }
+  }
+
+  private static ChunkServer start(
       ChunkServerConfig config,
       @Nullable Credentials credentials,
+      boolean encrypted,
       String description,
       @Nullable Monitor monitor)
       throws IOException {
     try {
-      ChunkServer server = ChunkServer.start(config, credentials);
+      ChunkServer server = ChunkServer.start(config, credentials, encrypted);
       if (monitor != null) {
         monitor.addChunkServer(config.name(), server);
       }
@@ -145,6 +195,8 @@ public final class ChunkServerCommand extends DescribedCommand {
       masters.add(Addresses.hostPort(master, ClientConfig.DEFAULT_PORT));
     }
     a.show("masters", List.copyOf(masters));
+    Path mastersFile = a.path("masters-file");
+    masters.addAll(mastersFile == null ? List.of() : MastersFile.read(mastersFile));
     Timing t = Timing.DEFAULT;
     RebuildLimits r = RebuildLimits.DEFAULT;
     try {

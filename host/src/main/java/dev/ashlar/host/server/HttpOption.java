@@ -28,7 +28,7 @@ public final class HttpOption implements GatewayMonitor.Factory {
   public static final String OFF = "off";
   public static final String LOOPBACK = "127.0.0.1";
   public static final int MASTER_PORT = 7429;
-  static final int CHUNK_SERVER_PORT = 7439;
+  public static final int CHUNK_SERVER_PORT = 7439;
   static final int GATEWAY_PORT = 7449;
   private static final String NAMES = "http-names";
 

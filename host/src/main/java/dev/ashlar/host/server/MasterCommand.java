@@ -7,6 +7,7 @@ import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.config.Addresses;
 import dev.ashlar.host.config.Setting;
+import dev.ashlar.linux.Encryption;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.placement.BalanceStrategy;
 import dev.ashlar.master.placement.PlacementSettings;
@@ -32,7 +33,7 @@ public final class MasterCommand extends DescribedCommand {
 
   private static final int MAX_SNAPSHOT_ENTRIES = 1_000_000_000;
   private static final int CLIENT_PORT = ClientConfig.DEFAULT_PORT;
-  private static final int RAFT_PORT = 7425;
+  public static final int RAFT_PORT = 7425;
 
   public MasterCommand() {
     super(
@@ -166,6 +167,9 @@ public final class MasterCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
+    if (config.requireEncryption()) {
+      Encryption.require(config.dir());
+    }
     Start start = prepare(a, config, RunningMaster.Jobs.OWN_PROCESS);
     HttpSettings http = HttpOption.read(a, HttpOption.MASTER_PORT, config.clientAddress());
     String description = "Master " + config.name();
@@ -256,7 +260,8 @@ public final class MasterCommand extends DescribedCommand {
           timing(a),
           raftSettings(a),
           placement(a),
-          a.credentials(IdentityRole.MASTER));
+          a.credentials(IdentityRole.MASTER),
+          a.on(ServerArguments.REQUIRE_ENCRYPTION));
     } catch (IllegalArgumentException e) {
       throw a.invalid(e);
     }

@@ -41,6 +41,7 @@ public final class ServerArguments {
   static final String CHECK_CONFIG = "check-config";
   static final String PID_FILE = "pid-file";
   static final String LOG = "log";
+  public static final String REQUIRE_ENCRYPTION = "require-encryption";
 
   private final Invocation in;
   private final ConfigFile file;
@@ -65,6 +66,8 @@ public final class ServerArguments {
             CommandOptions.flag(
                 CHECK_CONFIG, "print the effective settings and exit without starting"))
         .addOption(CredentialsOption.option())
+        .addOption(
+            CommandOptions.flag(REQUIRE_ENCRYPTION, "refuse a directory that is not on LUKS"))
         .addOptions(HttpOption.INSTANCE.options())
         .addOption(CommandOptions.value(PID_FILE, "FILE", "write the process id to this file"))
         .addOption(
@@ -174,7 +177,7 @@ public final class ServerArguments {
   }
 
   /** A flag without a value; in the file true, yes, on or 1, or their opposites. */
-  boolean on(String key) throws UsageException {
+  public boolean on(String key) throws UsageException {
     if (!lines(key).isEmpty() && optional(key) == null) {
       throw new UsageException(lines(key).getLast().where() + " must be true or false");
     }
@@ -226,7 +229,7 @@ public final class ServerArguments {
     if (!lines(key).isEmpty()) {
       directory = paths.path(required(key)); // an empty line must not turn security off
     } else {
-      directory = in.has(key) ? path(key) : CredentialsOption.directory(in);
+      directory = in.has(key) ? path(key) : CredentialsOption.given(in);
     }
     if (directory == null) {
       return null;

@@ -54,6 +54,7 @@ public final class HeartbeatHandler {
     leader.rollback().inspect(h);
     // Record the clock first, so that it is known by the time that the server counts as present.
     leader.clock().record("chunk server " + h.server(), h.host(), h.clockMs());
+    leader.storage().recordServer(h.server(), h.encrypted());
     Topology topology = metadata.topology();
     leader.liveness().topology(topology);
     LivenessTracker.HeartbeatResult heard =

@@ -5,6 +5,7 @@ import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.JobBoard;
 import dev.ashlar.master.health.SecurityChecks;
+import dev.ashlar.master.health.StorageChecks;
 import dev.ashlar.master.journal.DiskCalls;
 import dev.ashlar.master.journal.JournalGate;
 import dev.ashlar.master.journal.JournalService;
@@ -26,6 +27,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.GroupSelector;
 import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.state.AppliedChanges;
@@ -59,6 +61,7 @@ public final class Leader {
   private final ClusterClock clusterClock;
   private final LivenessTracker liveness;
   private final HealthMonitor health;
+  private final StorageChecks storage = new StorageChecks();
   private final JobBoard jobs;
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
@@ -106,10 +109,17 @@ public final class Leader {
     clusterClock =
         new ClusterClock(
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
-    MasterClocks masterClocks = new MasterClocks(toMasters, clusterClock, clock);
+    MasterProbes masterProbes =
+        new MasterProbes(
+            toMasters,
+            master -> {
+              clusterClock.record("master " + master.name(), "", master.clockMs());
+              storage.recordMaster(master.name(), master.encrypted(), master.diskFull());
+            },
+            clock);
     Consumer<List<String>> askClocks =
         masters ->
-            masterClocks.run(
+            masterProbes.run(
                 masters.stream()
                     .filter(address -> !address.equals(config.clientAddress()))
                     .toList(),
@@ -132,6 +142,12 @@ public final class Leader {
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
+    health.register(topology -> {
+      storage.recordMaster(config.name(), config.requireEncryption(), config.isDiskFull());
+      return storage.reasons(
+          metadata.replicator().members().stream().map(Replicator.Member::name).toList(),
+          topology.servers().keySet());
+    });
     TaskDispatcher dispatcher =
         new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
     health.register(_ -> clusterClock.healthReasons(config.name()));
@@ -220,6 +236,10 @@ public final class Leader {
             new ContentMaintenance(metadata, leases.pins()),
             new DigestAudit(metadata),
             deleter);
+  }
+
+  StorageChecks storage() {
+    return storage;
   }
 
   LeaderDuties duties() {

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterReply.KnownMaster;
 import dev.ashlar.protocol.message.MasterRequest.Introduce;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,14 +15,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class IdentityService {
   private final String restoredFrom;
+  private final boolean encrypted;
+  private final BooleanSupplier diskFull;
   private volatile MasterIdentity identity;
 
   IdentityService(MasterIdentity identity) {
-    this(identity, "");
+    this(identity, "", false, () -> false);
   }
 
-  IdentityService(MasterIdentity identity, String restoredFrom) {
+  IdentityService(
+      MasterIdentity identity, String restoredFrom, boolean encrypted, BooleanSupplier diskFull) {
     this.restoredFrom = restoredFrom;
+    this.encrypted = encrypted;
+    this.diskFull = diskFull;
     this.identity = identity;
   }
 
@@ -49,6 +55,8 @@ final class IdentityService {
         me.founders().stream().map(f -> new KnownMaster(f.name(), f.incarnation())).toList(),
         restoredFrom,
         FeatureLevel.LATEST,
-        node == null ? 0 : node.metadata().world().wallMs());
+        node == null ? 0 : node.metadata().world().wallMs(),
+        encrypted,
+        diskFull.getAsBoolean());
   }
 }

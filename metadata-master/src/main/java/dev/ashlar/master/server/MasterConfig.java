@@ -5,6 +5,7 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.security.Credentials;
+import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     directory is new
  * @param policy the default policy of a new cluster, in text form
  * @param credentials null to run without TLS and authentication
+ * @param requireEncryption whether to refuse a directory that dm-crypt does not encrypt
  */
 public record MasterConfig(
     String name,
@@ -33,7 +35,8 @@ public record MasterConfig(
     Timing timing,
     RaftSettings raft,
     PlacementSettings placement,
-    @Nullable Credentials credentials) {
+    @Nullable Credentials credentials,
+    boolean requireEncryption) {
   public static final String DEFAULT_POLICY = "rs-6-3";
 
   /** Another master. With {@code join} only the client address matters. */
@@ -64,7 +67,14 @@ public record MasterConfig(
         Timing.DEFAULT,
         RaftSettings.DEFAULT,
         PlacementSettings.DEFAULT,
-        null);
+        null,
+        false);
+  }
+
+  /** Whether the directory's file system has under 256 MiB free, or 5 % of a small one. */
+  public boolean isDiskFull() {
+    File directory = dir.toFile();
+    return directory.getUsableSpace() < Math.min(256L << 20, directory.getTotalSpace() / 20);
   }
 
   /** The peers that are not this master. */

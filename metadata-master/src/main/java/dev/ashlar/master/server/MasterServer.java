@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.leader.MasterProbes;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.raft.RaftSetup;
@@ -74,7 +75,8 @@ public final class MasterServer implements AutoCloseable {
       throws AshlarException {
     this.config = config;
     this.fatal = fatal;
-    identities = new IdentityService(identity, restoredFrom);
+    identities =
+        new IdentityService(identity, restoredFrom, config.requireEncryption(), config::isDiskFull);
     revocations = LocalRevocations.load(config, () -> node);
     pools = RequestPools.of(config.name(), RealWorld.INSTANCE);
     others = new MasterClient(config.name(), config.credentials());
@@ -104,6 +106,11 @@ public final class MasterServer implements AutoCloseable {
 
   private void begin(MasterIdentity identity) {
     try {
+      if (config.isDiskFull()) {
+        LOG.warn("The file system of {} is nearly full", config.dir());
+        Thread.sleep(
+            MasterProbes.INTERVAL); // the start may fail, so let the leader learn the cause
+      }
       MasterIdentity formed = identity.formed() ? identity : form(identity);
       identities.update(formed);
       MasterNode n = MasterNode.start(config, formed, others, toServers, fatal);

@@ -94,7 +94,8 @@ final class Cluster {
               TIMING,
               RaftSettings.DEFAULT,
               PlacementSettings.DEFAULT,
-              null);
+              null,
+              false);
       MasterMachine machine =
           new MasterMachine(
               config, names, running, scheduler, network, agreement, new Random(random.nextLong()));

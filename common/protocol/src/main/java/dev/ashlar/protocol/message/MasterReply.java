@@ -146,6 +146,8 @@ public sealed interface MasterReply extends Message {
    * @param founders the first masters, as far as the answering one knows them
    * @param featureLevel the highest level that the master supports; 0 stands for level 1
    * @param restoredFrom identifies the backup that a new directory holds; empty if it holds none
+   * @param encrypted whether it refuses a directory that is not encrypted
+   * @param diskFull whether its file system is nearly full
    */
   @Tag(315)
   record Introduced(
@@ -157,7 +159,9 @@ public sealed interface MasterReply extends Message {
       List<KnownMaster> founders,
       String restoredFrom,
       int featureLevel,
-      long clockMs)
+      long clockMs,
+      boolean encrypted,
+      boolean diskFull)
       implements MasterReply {
     public Introduced(
         String name,
@@ -177,7 +181,9 @@ public sealed interface MasterReply extends Message {
           founders,
           restoredFrom,
           featureLevel,
-          0);
+          0,
+          false,
+          false);
     }
 
     public Introduced(

@@ -237,6 +237,7 @@ public sealed interface MasterRequest extends Message {
    * @param blank paths that it will format unless the reply holds them back
    * @param probed results of earlier {@link MasterReply.Orders#probes}
    * @param clockMs the server's wall clock, in ms since 1970; 0 if not reported
+   * @param encrypted whether it refuses disks that are not encrypted
    */
   @Tag(150)
   record Heartbeat(
@@ -255,7 +256,8 @@ public sealed interface MasterRequest extends Message {
       String host,
       List<BlankDisk> blank,
       List<Probe.Result> probed,
-      long clockMs)
+      long clockMs,
+      boolean encrypted)
       implements MasterRequest {
     public Heartbeat(
         String server,
@@ -289,7 +291,8 @@ public sealed interface MasterRequest extends Message {
           host,
           blank,
           probed,
-          0);
+          0,
+          false);
     }
 
     /** The form that a server of feature level 1 sends. */
@@ -327,7 +330,8 @@ public sealed interface MasterRequest extends Message {
           host,
           blank,
           probed,
-          clockMs);
+          clockMs,
+          encrypted);
     }
   }
 

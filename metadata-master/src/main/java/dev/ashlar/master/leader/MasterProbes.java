@@ -5,22 +5,23 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 
-/** Asks the other masters for their clocks, since they send no heartbeats. For the duty thread. */
+/** Asks the other masters for their state, since they send no heartbeats. For the duty thread. */
 @NullMarked
-final class MasterClocks {
-  private static final Duration INTERVAL = Duration.ofSeconds(10);
+public final class MasterProbes {
+  public static final Duration INTERVAL = Duration.ofSeconds(3);
 
   private final RpcSender sender;
-  private final ClusterClock clock;
+  private final Consumer<MasterReply.Introduced> answers;
   private final LongSupplier nanoTime;
   private long askedNs;
 
-  MasterClocks(RpcSender sender, ClusterClock clock, LongSupplier nanoTime) {
+  MasterProbes(RpcSender sender, Consumer<MasterReply.Introduced> answers, LongSupplier nanoTime) {
     this.sender = sender;
-    this.clock = clock;
+    this.answers = answers;
     this.nanoTime = nanoTime;
     askedNs = nanoTime.getAsLong() - INTERVAL.toNanos();
   }
@@ -38,7 +39,7 @@ final class MasterClocks {
               .thenAccept(reply -> {
                 try (reply) {
                   if (reply.message() instanceof MasterReply.Introduced m) {
-                    clock.record("master " + m.name(), "", m.clockMs());
+                    answers.accept(m);
                   }
                 }
               });

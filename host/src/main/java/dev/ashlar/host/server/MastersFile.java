@@ -1,0 +1,58 @@
+package dev.ashlar.host.server;
+
+import dev.ashlar.linux.AtomicFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores the addresses of the present masters, one to a line, so that a host finds its cluster
+ * after those in its configuration have been replaced.
+ */
+final class MastersFile {
+  private static final Logger LOG = LoggerFactory.getLogger(MastersFile.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+  private static final Duration RETRY = Duration.ofMinutes(1);
+
+  private MastersFile() {}
+
+  /** The file is only a hint, so one that is missing or damaged gives no addresses. */
+  static List<String> read(Path file) {
+    try {
+      return Files.readAllLines(file).stream()
+          .filter(line -> line.matches("[\\w.:%\\[\\]-]+:\\d{1,5}"))
+          .toList();
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  /** Updates the file until the process ends. */
+  static void keep(Path file, Supplier<List<String>> masters) {
+    Thread.ofPlatform()
+        .daemon()
+        .name("masters-file")
+        .start(() -> {
+          for (List<String> stored = read(file); ; LockSupport.parkNanos(INTERVAL.toNanos())) {
+            List<String> present = masters.get();
+            try {
+              if (!present.isEmpty() && !present.equals(stored)) {
+                AtomicFile.replace(
+                    file, (String.join("\n", present) + "\n").getBytes(StandardCharsets.UTF_8));
+                stored = present;
+              }
+            } catch (IOException e) {
+              LOG.warn("Cannot write {}, will retry: {}", file, e.toString());
+              LockSupport.parkNanos(RETRY.toNanos());
+            }
+          }
+        });
+  }
+}

@@ -1,0 +1,58 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Remembers what the servers have last said about their storage, and reports a master without space
+ * and a cluster that is only partly encrypted. Thread-safe.
+ */
+public final class StorageChecks {
+  private record Master(boolean encrypted, boolean diskFull) {}
+
+  private final Map<String, Master> masters = new ConcurrentHashMap<>();
+  private final Map<String, Boolean> encryptedServers = new ConcurrentHashMap<>();
+
+  public void recordMaster(String name, boolean encrypted, boolean diskFull) {
+    masters.put(name, new Master(encrypted, diskFull));
+  }
+
+  public void recordServer(String name, boolean encrypted) {
+    encryptedServers.put(name, encrypted);
+  }
+
+  /** Forgets all but the present masters and chunk servers. */
+  public List<HealthReason> reasons(Collection<String> members, Collection<String> servers) {
+    masters.keySet().retainAll(members);
+    encryptedServers.keySet().retainAll(servers);
+    List<HealthReason> reasons = new ArrayList<>();
+    Map<String, Boolean> encrypted = new TreeMap<>();
+    encryptedServers.forEach((name, on) -> encrypted.put("Server " + name, on));
+    new TreeMap<>(masters)
+        .forEach((name, master) -> {
+          encrypted.put("Master " + name, master.encrypted);
+          if (master.diskFull) {
+            reasons.add(
+                HealthReason.warn(
+                    "MASTER_DISK_FULL",
+                    "The file system of master " + name + " is full or nearly so",
+                    "Free space there, and start the master if it has stopped"));
+          }
+        });
+    encrypted.forEach((who, on) -> {
+      if (!on && encrypted.containsValue(true)) {
+        reasons.add(
+            HealthReason.warn(
+                "ENCRYPTION_MIXED",
+                who + " does not require encryption, but others do",
+                "Move it to encrypted disks, and start it with --require-encryption"));
+      }
+    });
+    return reasons;
+  }
+}
