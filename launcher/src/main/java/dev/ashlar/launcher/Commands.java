@@ -3,11 +3,19 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.ClientCommands;
+import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.host.admin.MetadataCommand;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.host.server.MasterCommand;
+import dev.ashlar.host.setup.ClusterCommand;
+import dev.ashlar.host.setup.DiskActions;
+import dev.ashlar.host.setup.DoctorCommand;
+import dev.ashlar.host.setup.InitCommand;
+import dev.ashlar.host.setup.InviteCommand;
+import dev.ashlar.host.setup.JoinCommand;
+import dev.ashlar.host.setup.LeaveCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.LocalRecovery;
@@ -47,6 +55,13 @@ final class Commands {
             new VolumeCommand(List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
             new NbdCommand(HttpOption.INSTANCE),
             new S3Command(HttpOption.INSTANCE),
+            new InitCommand(),
+            new InviteCommand(),
+            new JoinCommand(),
+            new LeaveCommand(),
+            new DoctorCommand(),
+            new ClusterCommand(),
+            new DiskCommand(DiskActions.ALL),
             new MasterCommand(),
             new ChunkServerCommand(),
             new MetadataCommand(new LocalRecovery()),
@@ -58,6 +73,7 @@ final class Commands {
     List<Program.Section> sections =
         List.of(
             all.take("Try it on one machine", "demo up down"),
+            all.take("Set up hosts", "init invite join leave doctor"),
             all.take(
                 "Work with files", "put get cat ls stat du mkdir cp mv rm chmod chown lock watch"),
             all.take("Serve data to programs", "mount umount volume nbd s3 csi"),
@@ -65,7 +81,7 @@ final class Commands {
             all.take(
                 "Check a cluster",
                 "health status jobs df console risk fsck scrub journal wait-healthy"),
-            all.take("Change a cluster", "server disk masters security upgrade"),
+            all.take("Change a cluster", "cluster server disk masters security upgrade"),
             all.take("Run the servers", "master chunk-server prepare"),
             all.take("Test Ashlar itself", "simulate torture bench"));
     if (!all.byName.isEmpty()) {

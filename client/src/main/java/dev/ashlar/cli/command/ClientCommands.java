@@ -53,7 +53,7 @@ public final class ClientCommands {
                 new JournalsCommand(),
                 new WaitHealthyCommand(),
                 new ServerCommand(),
-                new DiskCommand(),
+                new DiskCommand(List.of()),
                 new MastersCommand())));
   }
 }

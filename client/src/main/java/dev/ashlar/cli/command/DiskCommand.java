@@ -7,34 +7,50 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Inventory;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** disk: lists disks and takes them into and out of service. */
-final class DiskCommand extends LifecycleCommand {
-  DiskCommand() {
+public final class DiskCommand extends LifecycleCommand {
+  private final List<Action> hostActions;
+
+  /**
+   * @param hostActions those that change this host, and not only the cluster
+   */
+  public DiskCommand(List<Action> hostActions) {
     super(
         "disk",
-        "list, drain, fail, accept or remove disks",
+        "list, add, replace, drain or remove disks",
         """
         DISK is SERVER:PATH, or a hexadecimal id (four or more leading digits are enough).
         An action that would make data unreadable is refused unless --force is given.
         """,
         "bin/ashlar disk list",
+        "bin/ashlar disk add /dev/sdd",
+        "bin/ashlar disk replace 7c6a8272 /dev/sde",
         "bin/ashlar disk drain 7c6a8272 --wait",
         "bin/ashlar disk accept server-3:/data/2",
         "bin/ashlar disk fail 7c6a8272",
         "bin/ashlar disk resume 7c6a8272",
         "bin/ashlar disk remove server-3:/data/2");
+    this.hostActions = hostActions;
   }
 
   @Override
   public List<Action> subcommands() {
-    return List.of(
-        listAction(),
-        drainAction("DISK"),
-        change("fail DISK", "stop using it at once and rebuild its blocks elsewhere", FORCE),
-        change("accept DISK", "use a blank path that was held back as a new, empty disk", FORCE),
-        change("resume DISK", "undo drain, fail or remove"),
-        change("remove DISK", "forget a drained or failed disk", FORCE));
+    return Stream.concat(
+            Stream.of(
+                listAction(),
+                drainAction("DISK"),
+                change(
+                    "fail DISK", "stop using it at once and rebuild its blocks elsewhere", FORCE),
+                change(
+                    "accept DISK",
+                    "use a blank path that was held back as a new, empty disk",
+                    FORCE),
+                change("resume DISK", "undo drain, fail or remove"),
+                change("remove DISK", "forget a drained or failed disk", FORCE)),
+            hostActions.stream())
+        .toList();
   }
 
   @Override

@@ -1,0 +1,87 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.protocol.security.IdentityRole;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** Makes the commands of this host, or of one user, use a cluster without flags. */
+final class ClientSetup {
+  private ClientSetup() {}
+
+  static void run(Invocation in, Invitation invitation)
+      throws UsageException, IOException, InterruptedException {
+    for (String option : List.of("disk", "master-disk", "address", "encrypt")) {
+      if (in.has(option)) {
+        throw new UsageException(
+            "The invitation is for a client, so --"
+                + option
+                + " does not apply: invite without --client for a server");
+      }
+    }
+    Path directory = Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal());
+    Path credentials = directory.resolve("credentials").resolve(IdentityRole.CLIENT.label());
+    if (!invitation.fits(credentials)
+        || Files.exists(directory.resolve(Host.SERVER_CONFIG.getFileName()))) {
+      throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
+    }
+    Plan plan = new Plan();
+    plan.add(
+        "Write the credentials of "
+            + invitation.name()
+            + " and the masters' addresses to "
+            + directory,
+        () -> {
+          invitation.unpack(credentials);
+          if (Libc.isRoot() && Host.succeeds("id", Host.USER)) {
+            Host.run("chown", "-R", "-h", Host.USER + ":", credentials.toString());
+          }
+          configure(directory, invitation.masters(), IdentityRole.CLIENT);
+        });
+    plan.add(
+        "Connect to the cluster",
+        () -> {
+          try (Cluster cluster =
+              new Cluster(
+                  new HostDefaults(invitation.masters(), credentials),
+                  in.terminal(),
+                  Duration.ofSeconds(20))) {
+            cluster.describe();
+          }
+        });
+    plan.execute(in);
+  }
+
+  /**
+   * @param role of the credentials that commands use. Gateways always use those of a client
+   */
+  static void configure(Path directory, List<String> masters, IdentityRole role)
+      throws IOException {
+    Host.write(
+        directory.resolve(HostDefaults.FILE),
+        """
+        # The defaults of --cluster and --credentials.
+        cluster=%s
+        credentials=credentials/%s
+        """
+            .formatted(String.join(",", masters), role.label()));
+    if (directory.equals(Host.ETC) && !Files.exists(Host.ENVIRONMENT)) {
+      Host.write(
+          Host.ENVIRONMENT,
+          """
+          # All services of Ashlar read this file.
+          ASHLAR_CREDENTIALS=%s
+          ASHLAR_NBD_OPTIONS="--listen 127.0.0.1:10809"
+          ASHLAR_S3_OPTIONS="--listen 127.0.0.1:7480"
+          """
+              .formatted(Host.CREDENTIALS.resolve(IdentityRole.CLIENT.label())));
+    }
+  }
+}

@@ -1,0 +1,241 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.ClientCommands;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.ClusterAdmin;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** An administrator's connection to the cluster of this host, whatever the environment names. */
+final class Cluster implements AutoCloseable {
+  private static final Duration MASTER_DEADLINE = Duration.ofSeconds(30);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
+  private static final Duration SETTLE_TIMEOUT = Duration.ofSeconds(20);
+
+  private final HostDefaults settings;
+  private final Terminal terminal;
+  private final AshlarFileSystem fs;
+
+  Cluster(HostDefaults settings, Terminal terminal, Duration deadline) throws IOException {
+    this.settings = settings;
+    this.terminal = terminal;
+    fs =
+        AshlarFileSystem.connect(
+            config(settings.masters()).withMasterDeadline(deadline),
+            Credentials.load(settings.credentials()));
+  }
+
+  /** The addresses are listed twice, so that the client tries no neighboring ports. */
+  private static ClientConfig config(List<String> masters) {
+    return ClientConfig.of(Stream.concat(masters.stream(), masters.stream().limit(1)).toList());
+  }
+
+  static HostDefaults settings() throws IOException {
+    HostDefaults settings = HostDefaults.read(Host.ETC);
+    if (settings == null) {
+      throw new FailedException(
+          "This host has no "
+              + Host.ETC.resolve(HostDefaults.FILE)
+              + ": run 'ashlar init' or 'ashlar join', or write that file");
+    }
+    return settings;
+  }
+
+  static Cluster open(Terminal terminal) throws IOException {
+    return new Cluster(settings(), terminal, MASTER_DEADLINE);
+  }
+
+  ClusterAdmin admin() {
+    return fs.admin();
+  }
+
+  /** Waits for a leader, which alone knows the servers. */
+  ClusterStatus status() throws IOException {
+    var _ = admin().features();
+    return admin().status();
+  }
+
+  List<Inventory.Server> servers() throws IOException {
+    return admin().inventory().servers().stream()
+        .filter(server -> !server.mode().equals("removed"))
+        .toList();
+  }
+
+  Optional<Inventory.Server> server(String name) throws IOException {
+    return servers().stream().filter(server -> server.name().equals(name)).findAny();
+  }
+
+  List<Inventory.Disk> disksOf(String server) throws IOException {
+    return admin().inventory().disks().stream()
+        .filter(disk -> disk.server().equals(server))
+        .toList();
+  }
+
+  /** The name of the master at an address, if one runs there and has found this cluster. */
+  Optional<String> masterAt(String address) throws IOException {
+    try (Cluster one =
+        new Cluster(
+            new HostDefaults(List.of(address), settings.credentials()),
+            terminal,
+            Duration.ofSeconds(3))) {
+      return Optional.of(one.admin().status().answeredBy());
+    } catch (AshlarException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Runs a command of the command line, with its usual output. */
+  void run(String name, String... arguments)
+      throws UsageException, IOException, InterruptedException {
+    CliCommand command =
+        ClientCommands.sections().stream()
+            .flatMap(section -> section.commands().stream())
+            .filter(known -> known.name().equals(name))
+            .findAny()
+            .orElseThrow();
+    run(command, arguments);
+  }
+
+  void run(CliCommand command, String... arguments)
+      throws UsageException, IOException, InterruptedException {
+    List<String> line =
+        new ArrayList<>(
+            List.of("--cluster=" + settings.cluster(), "--credentials=" + settings.credentials()));
+    line.addAll(List.of(arguments));
+    var _ = command.run(new Invocation(Program.parse(command, line), terminal));
+  }
+
+  void beginMaintenance(String server, Duration duration) throws IOException {
+    var _ =
+        admin()
+            .administer(
+                "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
+  }
+
+  /** Without maintenance, the same request would end a drain. */
+  void endMaintenance(String server) throws IOException {
+    if (server(server).filter(known -> known.maintenanceLeftMs() > 0).isPresent()) {
+      var _ = admin().administer("server-resume", List.of(server));
+    }
+  }
+
+  interface Condition {
+    boolean holds() throws IOException;
+  }
+
+  /** Returns false after the timeout. The condition may fail while the cluster is unavailable. */
+  static boolean await(Duration timeout, Condition condition) throws IOException {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, timeout);
+    do {
+      try {
+        if (condition.holds()) {
+          return true;
+        }
+      } catch (AshlarException e) {
+        if (!Retry.isTemporary(e)) {
+          throw e;
+        }
+      }
+    } while (deadline.pause());
+    return false;
+  }
+
+  static void awaitService(String unit, String failure, Condition condition) throws IOException {
+    if (!await(START_TIMEOUT, condition)) {
+      throw new FailedException(failure + ": see 'journalctl -u " + unit + "' and 'ashlar doctor'");
+    }
+  }
+
+  /**
+   * Waits until disks are in service.
+   *
+   * @param grows whether the cluster has more disks for good, so that another policy may suit it
+   */
+  void admit(String server, List<DiskDir> disks, boolean grows)
+      throws UsageException, IOException, InterruptedException {
+    Set<String> paths =
+        disks.stream().map(disk -> disk.path().toString()).collect(Collectors.toSet());
+    Predicate<Inventory.Disk> isNew =
+        disk -> disk.server().equals(server) && paths.contains(disk.path());
+    awaitService(
+        Host.SERVER_UNIT,
+        "The disks have not entered service",
+        () ->
+            disksOf(server).stream().filter(isNew.and(disk -> disk.state().equals("up"))).count()
+                >= paths.size());
+    String present = status().policy();
+    String chosen =
+        PolicyChoice.after(present, disksPerHost(isNew.negate()), disksPerHost(_ -> true));
+    if (grows && !chosen.equals(present)) {
+      run("policy", "default", chosen, "--force");
+    }
+  }
+
+  private Collection<Integer> disksPerHost(Predicate<Inventory.Disk> counted) throws IOException {
+    return admin().inventory().disks().stream()
+        .filter(counted.and(disk -> disk.mode().matches("active|maintenance")))
+        .collect(Collectors.groupingBy(Inventory.Disk::server, Collectors.summingInt(_ -> 1)))
+        .values();
+  }
+
+  /** Prints the usable space, and what may fail. */
+  void describe() throws IOException {
+    int parity = Policy.parse(status().policy()).m();
+    int hosts = servers().size();
+    var _ =
+        await(
+            SETTLE_TIMEOUT,
+            () -> {
+              HealthReport.Tolerance now = admin().health().tolerance();
+              return now.disks() >= parity
+                  && (hosts < PolicyChoice.REDUNDANT_HOSTS
+                      || Math.min(now.hosts(), now.masters()) > 0);
+            });
+    HealthReport.Tolerance tolerance = admin().health().tolerance();
+    MasterReply.Space space = fs.statfs();
+    terminal
+        .out()
+        .printf(
+            "The cluster has %s and %s, and holds %s at %s. %s or %s may fail.%n",
+            Plural.of(hosts, "host"),
+            Plural.of(disksPerHost(_ -> true).stream().mapToInt(Integer::intValue).sum(), "disk"),
+            Sizes.human(space.usableBytes()),
+            space.policy(),
+            Plural.of(tolerance.disks(), "disk"),
+            Plural.of(Math.min(tolerance.hosts(), tolerance.masters()), "host"));
+  }
+
+  @Override
+  public void close() {
+    fs.close();
+  }
+}

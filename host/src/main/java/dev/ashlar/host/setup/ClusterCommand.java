@@ -1,0 +1,200 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.CompoundCommand;
+import dev.ashlar.linux.Programs;
+import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.apache.commons.cli.Option;
+
+/** {@code ashlar cluster}: stops and starts all hosts in order, through SSH. */
+public final class ClusterCommand extends CompoundCommand {
+  /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
+  private static final Path STOPPED = Host.ETC.resolve("stopped-hosts");
+
+  public ClusterCommand() {
+    super(
+        "cluster",
+        "stop or start the whole cluster in order",
+        """
+        Run it as root on a server. It reaches the others with 'ssh NAME', under their names in 'ashlar server list'.
+        First stop the programs that use the cluster, and unmount it on hosts that are only clients.
+        """,
+        "ashlar cluster stop",
+        "ashlar cluster start",
+        "ashlar cluster host-stopping",
+        "ashlar cluster host-started");
+  }
+
+  @Override
+  public List<Action> subcommands() {
+    Option ssh =
+        CommandOptions.value(
+            "ssh",
+            "COMMAND",
+            "runs a command on another host (default: ssh -o BatchMode=yes -o ConnectTimeout=10)");
+    return List.of(
+        Action.of(
+            "stop",
+            "stop mounts, mappings and gateways, back up the metadata, and stop the servers",
+            ClusterCommand::stop,
+            ssh,
+            Plan.DRY_RUN),
+        Action.of(
+            "start",
+            "start the servers, wait for them, and start what a boot would start",
+            ClusterCommand::start,
+            ssh,
+            Plan.DRY_RUN),
+        Action.of(
+            "host-stopping",
+            "for systemd: keep this host's servers running while other hosts shut down their clients",
+            ShutdownGate::close),
+        Action.of(
+            "host-started",
+            "for systemd: end the maintenance that this host's shutdown has begun",
+            ShutdownGate::open));
+  }
+
+  private static void stop(Invocation in) throws UsageException, IOException, InterruptedException {
+    try (Closeable _ = Host.lock();
+        Cluster cluster = Cluster.open(in.terminal())) {
+      List<String> hosts =
+          cluster.servers().stream()
+              .filter(server -> server.state().equals("up"))
+              .map(Inventory.Server::name)
+              .toList();
+      systemctl(in, hosts, "--version");
+      Plan plan = new Plan();
+      plan.add(
+          "Stop the mounts, mappings and gateways on " + String.join(", ", hosts),
+          () -> {
+            Host.write(STOPPED, String.join("\n", hosts));
+            systemctl(in, hosts, "stop", Host.CLIENTS_UNIT);
+          });
+      plan.add("Back up the metadata onto the disks", () -> backUp(in, cluster));
+      plan.add(
+          "Put the servers into maintenance, so that a late one causes no rebuild",
+          () -> {
+            for (String host : hosts) {
+              cluster.beginMaintenance(host, Duration.ofDays(30));
+            }
+          });
+      plan.add("Stop the chunk servers", () -> systemctl(in, hosts, "stop", Host.SERVER_UNIT));
+      plan.add(
+          "Stop the masters; 'ashlar cluster start' on this host resumes",
+          () -> systemctl(in, hosts, "stop", Host.MASTER_UNIT));
+      plan.execute(in);
+    }
+  }
+
+  /** A stop must also work when the cluster is too full or too degraded for a backup. */
+  private static void backUp(Invocation in, Cluster cluster) {
+    Consumer<String> warn =
+        text -> in.terminal().err().println("ashlar cluster: warning: " + Terminal.harmless(text));
+    try {
+      var _ =
+          BackgroundBackup.take(
+              cluster.admin(),
+              new SecureRandom().nextLong(),
+              RecoveryRequest.PinBackup.DEFAULT,
+              warn);
+    } catch (IOException e) {
+      warn.accept("There is no new backup: " + Program.explain(e));
+    }
+  }
+
+  /** After a boot, the servers run by themselves, so then this works on any host. */
+  private static void start(Invocation in)
+      throws UsageException, IOException, InterruptedException {
+    try (Closeable _ = Host.lock();
+        Cluster cluster = Cluster.open(in.terminal())) {
+      List<String> hosts =
+          Files.exists(STOPPED)
+              ? Host.lines(STOPPED)
+              : cluster.servers().stream().map(Inventory.Server::name).toList();
+      List<String> started = new ArrayList<>();
+      Plan plan = new Plan();
+      plan.add(
+          "Start the servers on " + String.join(", ", hosts),
+          () -> {
+            for (String host : hosts) {
+              try {
+                systemctl(in, List.of(host), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
+                started.add(host);
+              } catch (FailedException e) {
+                in.terminal()
+                    .err()
+                    .println("ashlar cluster: warning: " + Terminal.harmless(Program.explain(e)));
+              }
+            }
+          });
+      plan.add(
+          "Wait for them, and end the maintenance",
+          () -> {
+            Cluster.awaitService(
+                Host.SERVER_UNIT,
+                "Not all servers are up",
+                () ->
+                    cluster.servers().stream()
+                        .allMatch(server ->
+                            server.state().equals("up") || !started.contains(server.name())));
+            for (String host : hosts) {
+              cluster.endMaintenance(host);
+            }
+          });
+      plan.add(
+          "Start the mounts, mappings and gateways",
+          () -> {
+            systemctl(in, started, "start", Host.CLIENTS_UNIT);
+            if (started.size() < hosts.size()) {
+              throw new FailedException(
+                  "The cluster runs, but without the hosts that could not be reached");
+            }
+            Files.deleteIfExists(STOPPED);
+            cluster.describe();
+          });
+      plan.execute(in);
+    }
+  }
+
+  private static void systemctl(Invocation in, List<String> hosts, String... arguments)
+      throws UsageException, IOException, InterruptedException {
+    String own = Host.requireServer(in.terminal()).name();
+    for (String host : hosts) {
+      List<String> command = new ArrayList<>();
+      if (!host.equals(own)) {
+        command.addAll(
+            List.of(
+                in.text("ssh", "ssh -o BatchMode=yes -o ConnectTimeout=10")
+                    .strip()
+                    .split("\\s+", -1)));
+        command.add(Invitation.checkName(host));
+      }
+      command.add("systemctl");
+      command.addAll(List.of(arguments));
+      Programs.Result result = Programs.run(command);
+      if (result.exitCode() != 0) {
+        throw new FailedException(
+            "'%s' failed on %s (%s): make that command work, or see --ssh"
+                .formatted(String.join(" ", command), host, result.errors()));
+      }
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.Action;
+import dev.ashlar.host.config.ValueSyntax;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar disk add} and {@code replace}, which change the disks of this host's server. */
+public final class DiskActions {
+  public static final List<Action> ALL =
+      List.of(
+          Action.of(
+              "add NEW...",
+              "format and mount blank devices, or take directories, and serve them on this host",
+              in -> change(in, null, in.operands()),
+              Plan.DRY_RUN),
+          Action.of(
+              "replace DISK NEW",
+              "add NEW, drain a disk of this host if it still works, and remove and unmount it",
+              in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
+              Plan.DRY_RUN));
+
+  private DiskActions() {}
+
+  private static void change(Invocation in, @Nullable String replaced, List<String> added)
+      throws UsageException, IOException, InterruptedException {
+    List<DiskDir> sources = ServerSetup.disks(in, "NEW", added);
+    try (Closeable _ = Host.lock();
+        Cluster cluster = Cluster.open(in.terminal())) {
+      ChunkServerConfig server = Host.requireServer(in.terminal());
+      if (cluster.server(server.name()).filter(known -> known.state().equals("up")).isEmpty()
+          && replaced == null) {
+        throw new FailedException("This host's chunk server is not running: see 'ashlar doctor'");
+      }
+      Plan plan = new Plan();
+      String ca = Files.readString(Cluster.settings().credentials().resolve(PemFiles.CA));
+      List<DiskDir> disks =
+          new Storage(
+                  plan, Storage.label(ca, server.name()), Host.requiresEncryption(in.terminal()))
+              .addDisks(sources, server.disks());
+      plan.add(
+          "Add " + Plural.of(disks.size(), "disk") + " to the running chunk server",
+          () -> {
+            configure(in.terminal(), disks);
+            Host.run("systemctl", "reload-or-restart", Host.SERVER_UNIT);
+            cluster.admit(server.name(), disks, replaced == null);
+          });
+      if (replaced != null) {
+        retire(plan, cluster, server, find(cluster, server, replaced), disks.getFirst());
+      }
+      plan.add("Wait for the cluster to settle", cluster::describe);
+      plan.execute(in);
+    }
+  }
+
+  static String line(DiskDir disk) {
+    String path = disk.path().toString();
+    boolean sized = disk.capacityBytes() > 0 || path.contains("=");
+    return "disk="
+        + ValueSyntax.quote(sized ? path + "=" + Sizes.exact(disk.capacityBytes()) : path);
+  }
+
+  /** Adds the disks that the chunk server's file lacks. */
+  static void configure(Terminal terminal, List<DiskDir> disks) throws UsageException, IOException {
+    List<Path> present = Host.requireServer(terminal).disks().stream().map(DiskDir::path).toList();
+    Host.edit(
+        Host.SERVER_CONFIG,
+        _ -> false,
+        disks.stream()
+            .filter(disk -> !present.contains(disk.path()))
+            .map(DiskActions::line)
+            .toArray(String[]::new));
+  }
+
+  /** Finds a configured disk by its id, its path or its device. */
+  private static DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
+      throws IOException, InterruptedException {
+    String local = text.replaceFirst("^" + Pattern.quote(server.name() + ":"), "");
+    Set<Path> paths = new HashSet<>();
+    if (local.startsWith("/")) {
+      paths.add(
+          Objects.requireNonNullElse(
+              Storage.mountPointOf(Path.of(local)), Path.of(local).normalize()));
+    } else if (text.length() >= 4) {
+      cluster.disksOf(server.name()).stream()
+          .filter(disk -> disk.id().startsWith(text))
+          .forEach(disk -> paths.add(Path.of(disk.path())));
+    }
+    List<DiskDir> found =
+        server.disks().stream().filter(disk -> paths.contains(disk.path())).toList();
+    if (found.size() != 1) {
+      throw new FailedException(
+          "'"
+              + text
+              + "' names no single disk of this host, "
+              + server.name()
+              + ": see 'ashlar disk list'");
+    }
+    return found.getFirst();
+  }
+
+  private static void retire(
+      Plan plan, Cluster cluster, ChunkServerConfig server, DiskDir old, DiskDir successor)
+      throws IOException {
+    String line = Host.asBytes(line(old));
+    if (old.path().equals(successor.path())) {
+      throw new FailedException(
+          "A disk cannot replace itself: name a blank device or another directory");
+    }
+    if (!Host.lines(Host.SERVER_CONFIG).contains(line)) {
+      throw new FailedException(
+          Host.SERVER_CONFIG
+              + " has no line '"
+              + line(old)
+              + "': give the disk a line of its own in this form");
+    }
+    plan.add(
+        "Move or rebuild the data of " + old.path() + ", and remove that disk",
+        () -> {
+          for (Inventory.Disk disk : cluster.disksOf(server.name())) {
+            if (disk.path().equals(old.path().toString())
+                && !disk.id().isEmpty()
+                && !disk.mode().equals("removed")) {
+              if (disk.state().matches("up|full") && !disk.mode().equals("failed")) {
+                cluster.run("disk", "drain", disk.id(), "--wait");
+              }
+              cluster.run("disk", "remove", disk.id());
+            }
+          }
+        });
+    plan.add(
+        "Unmount it, and take it out of the configuration",
+        () -> {
+          Storage.release(old.path());
+          Host.edit(Host.SERVER_CONFIG, line::equals);
+          Host.run("systemctl", "reload", Host.SERVER_UNIT);
+        });
+  }
+
+  /** Removes the disks that a dead host of the same name had. The leader refuses a loss of data. */
+  static void forgetUnconfigured(Cluster cluster, ChunkServerConfig server)
+      throws UsageException, IOException, InterruptedException {
+    for (Inventory.Disk disk : cluster.disksOf(server.name())) {
+      if (!disk.id().isEmpty()
+          && !disk.mode().equals("removed")
+          && server.disks().stream().noneMatch(own -> own.path().toString().equals(disk.path()))) {
+        cluster.run("disk", "remove", disk.id());
+      }
+    }
+  }
+}

@@ -1,0 +1,309 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.host.config.Addresses;
+import dev.ashlar.host.config.Setting;
+import dev.ashlar.linux.Encryption;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The checks of {@code ashlar doctor}. One that fails does not stop the others. */
+final class HostChecks {
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration RENEWAL_NOTICE = Duration.ofDays(30);
+  private static final int MIN_FREE_PERCENT = 10;
+
+  /** The components are the JSON fields. */
+  record Finding(String check, boolean ok, String problem, String remedy) {}
+
+  private final Terminal terminal;
+  private final List<Finding> findings = new ArrayList<>();
+  private final Set<String> addresses = new TreeSet<>();
+  private String check = "";
+  private @Nullable MasterConfig master;
+  private @Nullable ChunkServerConfig server;
+  private @Nullable HostDefaults client;
+
+  HostChecks(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  List<Finding> run() throws InterruptedException {
+    check(
+        "configuration",
+        "Correct that file; --check-config of each server shows its settings",
+        this::readConfiguration);
+    check(
+        "credentials",
+        "Renew them with 'ashlar security renew " + Host.CA + " DIR', or invite this host again",
+        this::checkCredentials);
+    check("clock", "Install a time service, such as systemd-timesyncd or chrony", this::checkClock);
+    if (client == null && server == null && master == null) {
+      check(
+          "names and ports",
+          "Give 'ashlar init' or 'ashlar join' an --address whose ports are free",
+          this::checkReadiness);
+      return findings;
+    }
+    if (server != null || master != null) {
+      check(
+          "services",
+          "Run 'systemctl status ashlar-master ashlar-chunk-server'",
+          this::checkServices);
+      check(
+          "file systems and free space",
+          "See 'dmesg' for errors of the disk",
+          this::checkDirectories);
+    }
+    if (client != null) {
+      check(
+          "cluster and versions",
+          "Start a majority of the masters, and check the network",
+          this::checkCluster);
+    }
+    check("names and ports", "Correct the name in DNS or /etc/hosts", this::checkPorts);
+    return findings;
+  }
+
+  private void check(String name, String remedy, Plan.Work work) throws InterruptedException {
+    check = name;
+    int before = findings.size();
+    try {
+      work.run();
+    } catch (IOException | UncheckedIOException | UsageException e) {
+      problem(Program.explain(e), remedy);
+    }
+    if (findings.size() == before) {
+      findings.add(new Finding(name, true, "", ""));
+    }
+  }
+
+  private void problem(String problem, String remedy) {
+    findings.add(new Finding(check, false, problem, remedy));
+  }
+
+  private void readConfiguration() throws UsageException, IOException {
+    client = HostDefaults.load(terminal);
+    server = Host.server(terminal);
+    master = Host.master(terminal);
+    if (client == null && (server != null || master != null)) {
+      problem(
+          "There is no "
+              + Host.ETC.resolve(HostDefaults.FILE)
+              + ", so commands need flags, and a shutdown does not wait for other hosts",
+          "Write the lines cluster=HOST:PORT,... and credentials=DIR into it");
+    }
+  }
+
+  private void checkCredentials() throws IOException, InterruptedException {
+    Set<Path> directories = new TreeSet<>();
+    for (IdentityRole role : Libc.isRoot() ? IdentityRole.values() : new IdentityRole[0]) {
+      Path directory = Host.CREDENTIALS.resolve(role.label());
+      if (Files.exists(directory)) {
+        directories.add(directory);
+        if (role != IdentityRole.ADMIN
+            && Host.succeeds("id", Host.USER)
+            && !Host.isAllowed("-r", directory.resolve(PemFiles.KEY))) {
+          problem(
+              "The services cannot read " + directory,
+              "Run 'chown -R " + Host.USER + ": " + directory + "'");
+        }
+      }
+    }
+    Optional.ofNullable(client).map(HostDefaults::credentials).ifPresent(directories::add);
+    for (Path directory : directories) {
+      Credentials credentials = Credentials.load(directory);
+      credentials.checkValidity();
+      if (credentials.identity().expires().isBefore(Instant.now().plus(RENEWAL_NOTICE))) {
+        problem(
+            directory + " expires at " + credentials.identity().expires(),
+            "Run 'ashlar security renew " + Host.CA + " " + directory + "'");
+      }
+    }
+  }
+
+  /** A container has no clock of its own. The leader compares the servers' clocks. */
+  private void checkClock() throws IOException, InterruptedException {
+    if (Files.isDirectory(Path.of("/run/systemd/system"))
+        && !Host.succeeds("systemd-detect-virt", "--container")
+        && Programs.run(List.of("timedatectl", "show", "--value", "--property=NTPSynchronized"))
+            .output()
+            .equals("no")) {
+      throw new FailedException("The clock is not synchronized");
+    }
+  }
+
+  private void checkReadiness() throws UsageException, IOException {
+    var _ = Invitation.checkName(Host.name());
+    for (int port : List.of(Host.MASTER_PORT, Host.RAFT_PORT, Host.SERVER_PORT)) {
+      OwnAddress.requireFree(OwnAddress.detect(List.of()), port);
+    }
+  }
+
+  private void checkServices() throws IOException, InterruptedException {
+    for (String unit : List.of(Host.MASTER_UNIT, Host.SERVER_UNIT)) {
+      if ((unit.equals(Host.MASTER_UNIT) ? master : server) == null) {
+        continue;
+      }
+      String pid = Programs.output("systemctl", "show", "--value", "--property=MainPID", unit);
+      if (!Host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
+        problem(
+            unit + (pid.equals("0") ? " is not running" : " does not start at boot"),
+            "Run 'systemctl enable --now "
+                + unit
+                + "'; if it fails, see 'journalctl -p warning -u "
+                + unit
+                + "'");
+      } else if (Files.readString(Path.of("/proc", pid, "cmdline")).matches("(?s).*\\.jar\0.*")
+          && !Files.readString(Path.of("/proc", pid, "cmdline"))
+              .contains(System.getProperty("java.class.path"))) {
+        problem(
+            unit + " runs another version than the installed one",
+            "Run 'ashlar server ok-to-stop', and then 'systemctl restart " + unit + "'");
+      }
+    }
+  }
+
+  private void checkDirectories() throws UsageException, IOException, InterruptedException {
+    if (master != null) {
+      checkDirectory(master.dir(), "ext4|xfs");
+    }
+    for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
+      if (DiskHome.exists(disk.path())) {
+        checkDirectory(disk.path(), "ext4|xfs|btrfs");
+      } else {
+        problem(
+            disk.path() + " holds no disk: its device is missing, locked or dead",
+            "Run 'mount " + disk.path() + "', or 'ashlar disk replace " + disk.path() + " NEW'");
+      }
+      for (String line : Host.lines(Storage.FSTAB)) {
+        if (Storage.hasField(line, 1, disk.path().toString())
+            && !line.matches(".*\\b(nofail|noauto)\\b.*")) {
+          problem(
+              "If " + disk.path() + " dies, this host does not boot",
+              "Add the options nofail,x-systemd.before="
+                  + Host.SERVER_UNIT
+                  + " to its line in "
+                  + Storage.FSTAB);
+        }
+      }
+    }
+  }
+
+  private void checkDirectory(Path directory, String types)
+      throws UsageException, IOException, InterruptedException {
+    if (!Host.isAllowed("-w", directory)) {
+      problem(
+          "The services cannot write to " + directory,
+          "Mount its disk for writing, and run 'chown -R " + Host.USER + ": " + directory + "'");
+      return;
+    }
+    FileStore store = Files.getFileStore(directory);
+    if (!store.type().matches(types)) {
+      problem(directory + " is on " + store.type(), "Use " + types.replace("|", " or "));
+    }
+    if (store.getUsableSpace() < store.getTotalSpace() / 100 * MIN_FREE_PERCENT) {
+      problem(
+          directory + " has only " + Sizes.human(store.getUsableSpace()) + " free",
+          "Delete data, or add a disk with 'ashlar disk add'");
+    }
+    if (Host.requiresEncryption(terminal) && !Encryption.covers(directory)) {
+      problem(directory + " is not encrypted", "Unlock and mount its device");
+    }
+  }
+
+  private void checkCluster() throws IOException {
+    HostDefaults settings = Objects.requireNonNull(client);
+    addresses.addAll(settings.masters());
+    try (Cluster cluster = new Cluster(settings, terminal, TIMEOUT.multipliedBy(2))) {
+      ClusterStatus status = cluster.status();
+      addresses.clear();
+      for (ClusterStatus.Master member : status.masters()) {
+        addresses.addAll(
+            master == null
+                ? List.of(member.clientAddress())
+                : List.of(member.clientAddress(), member.raftAddress()));
+      }
+      if (status.masters().stream()
+                  .filter(member -> settings.masters().contains(member.clientAddress()))
+                  .count()
+              <= status.masters().size() / 2
+          && server == null) {
+        problem(
+            "This host knows only a minority of the masters",
+            "Invite it again, or add them to cluster= in " + HostDefaults.FILE);
+      }
+      cluster.servers().forEach(known -> addresses.add(known.address()));
+      FeatureReply.Features features = cluster.admin().features();
+      if (features.supported() != FeatureLevel.LATEST) {
+        problem(
+            "This host and the leading master have different releases",
+            "Install the newer release on all hosts");
+      } else if (features.level() < features.supported()) {
+        problem(
+            "The features of this release are off", "Run 'ashlar upgrade' once all servers run it");
+      }
+      cluster
+          .admin()
+          .health()
+          .reasons()
+          .forEach(reason -> problem(reason.code() + ": " + reason.message(), reason.remedy()));
+    }
+  }
+
+  private void checkPorts() {
+    Optional.ofNullable(server)
+        .filter(_ -> addresses.isEmpty())
+        .ifPresent(own -> addresses.addAll(own.masters()));
+    for (String address : addresses) {
+      try (Socket socket = new Socket()) {
+        InetSocketAddress resolved =
+            Addresses.resolve(
+                new Setting("A server", address, Setting.Source.FLAG), Host.MASTER_PORT);
+        if (resolved.getAddress().isLoopbackAddress() && !address.startsWith("127.")) {
+          problem(
+              address + " resolves to loopback",
+              "Give the name this host's real address in /etc/hosts");
+        }
+        socket.connect(resolved, (int) TIMEOUT.toMillis());
+      } catch (UsageException e) {
+        problem(Program.explain(e), "Correct the name in DNS or /etc/hosts");
+      } catch (IOException e) {
+        problem(
+            "Cannot reach " + address + " (" + e.getMessage() + ")",
+            "Start the server there, and open that port in the firewalls");
+      }
+    }
+  }
+}

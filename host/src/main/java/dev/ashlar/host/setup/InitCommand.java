@@ -1,0 +1,67 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.apache.commons.cli.Options;
+
+/** {@code ashlar init}: founds a cluster on this host. */
+public final class InitCommand extends DescribedCommand {
+  public InitCommand() {
+    super(
+        "init --disk DISK... [--encrypt] [--dry-run]",
+        "create a cluster on this host",
+        """
+        Formats and mounts the devices, creates a CA, and starts a master and a chunk server under systemd.
+        A device that is not blank is refused. After an interruption, run the command again.
+        'ashlar invite' adds further hosts.
+        """,
+        "ashlar init --disk /dev/sdb --disk /dev/sdc",
+        "ashlar init --disk /dev/sdb --master-disk /dev/nvme0n1 --encrypt --dry-run");
+  }
+
+  @Override
+  public Options options() {
+    return ServerSetup.options()
+        .addOption(
+            CommandOptions.value(
+                "name", "NAME", "this host's name in the cluster (default: its host name)"));
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    in.operands(0, 0, "no operand; give --disk for each disk");
+    try (Closeable _ = Host.lock()) {
+      ChunkServerConfig server = Host.server(in.terminal());
+      String name =
+          Invitation.checkName(in.text("name", server == null ? Host.name() : server.name()));
+      new ServerSetup(in, invitation(name)).run();
+    }
+    return ExitCode.GOOD;
+  }
+
+  /** The first host invites itself, with a new CA or that of an interrupted run. */
+  private static Invitation invitation(String name) throws IOException {
+    if (Files.exists(Host.CA.resolve(PemFiles.CA))) {
+      return Invitation.of(name, List.of(), false, Host.CA);
+    }
+    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
+    try {
+      var _ = CertificateAuthority.create(temporary);
+      return Invitation.of(name, List.of(), false, temporary);
+    } finally {
+      LocalFiles.delete(temporary);
+    }
+  }
+}

@@ -1,0 +1,134 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.TreeMap;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
+/**
+ * What a new host needs to join a cluster, as one line of text. It is secret: for a server it holds
+ * the CA's key, and for a client its credentials.
+ *
+ * @param peers the masters, as NAME=RAFT/CLIENT; none for the first host
+ * @param files the text of PEM files, by name
+ */
+record Invitation(String name, List<String> peers, boolean encrypted, Map<String, String> files) {
+  private static final String PREFIX = "ashlar-invitation-";
+  private static final String VERSION = "1:";
+  private static final int MAX_BYTES = 64 << 10;
+  private static final List<String> FILES =
+      List.of(PemFiles.CA, CertificateAuthority.KEY_FILE, PemFiles.CERTIFICATE, PemFiles.KEY);
+
+  /** Takes the PEM files of a CA's directory, or of a directory with credentials. */
+  static Invitation of(String name, List<String> peers, boolean encrypted, Path directory)
+      throws IOException {
+    Map<String, String> files = new TreeMap<>();
+    for (String file : FILES) {
+      if (Files.exists(directory.resolve(file))) {
+        files.put(file, Files.readString(directory.resolve(file)));
+      }
+    }
+    return new Invitation(name, peers, encrypted, files);
+  }
+
+  /** Returns a name that suits a server, a master and a certificate. */
+  static String checkName(String name) throws UsageException {
+    if (!name.matches("[A-Za-z0-9][A-Za-z0-9._-]{0,63}")) {
+      throw new UsageException(
+          "'"
+              + name
+              + "' is no name for a host: use up to 64 letters, digits, dots, dashes and underscores");
+    }
+    return name;
+  }
+
+  /** Skips other lines, such as a greeting that a remote shell has printed. */
+  static Invitation read(InputStream in) throws UsageException, IOException {
+    String text =
+        new String(in.readNBytes(MAX_BYTES), StandardCharsets.ISO_8859_1).replace("\0", "");
+    int start = text.indexOf(PREFIX);
+    if (start < 0) {
+      throw new FailedException(
+          "The input holds no invitation: pass the output of 'ashlar invite NAME'");
+    }
+    if (!text.startsWith(VERSION, start + PREFIX.length())) {
+      throw new FailedException(
+          "The invitation is from a newer release: upgrade Ashlar on this host");
+    }
+    Properties fields = new Properties();
+    byte[] packed;
+    try {
+      // The MIME decoder skips the line breaks that mail and terminals add.
+      String body = text.substring(start + PREFIX.length() + VERSION.length());
+      packed = Base64.getMimeDecoder().decode(body.substring(0, Math.max(0, body.indexOf('.'))));
+      try (InputStream unpacked = new GZIPInputStream(new ByteArrayInputStream(packed))) {
+        fields.load(new ByteArrayInputStream(unpacked.readNBytes(MAX_BYTES)));
+      }
+    } catch (IOException | IllegalArgumentException e) {
+      throw new FailedException("The invitation is damaged or incomplete: copy it again", e);
+    }
+    Map<String, String> files = new TreeMap<>();
+    FILES.stream()
+        .filter(fields::containsKey)
+        .forEach(file -> files.put(file, fields.getProperty(file)));
+    return new Invitation(
+        checkName(fields.getProperty("name", "")),
+        List.of(fields.getProperty("peers", "").split(",", -1)),
+        Boolean.parseBoolean(fields.getProperty("encrypted")),
+        files);
+  }
+
+  String encode() throws IOException {
+    Properties fields = new Properties();
+    fields.putAll(files);
+    fields.setProperty("name", name);
+    fields.setProperty("peers", String.join(",", peers));
+    fields.setProperty("encrypted", Boolean.toString(encrypted));
+    ByteArrayOutputStream packed = new ByteArrayOutputStream();
+    try (OutputStream out = new GZIPOutputStream(packed)) {
+      fields.store(out, null);
+    }
+    return PREFIX + VERSION + Base64.getEncoder().encodeToString(packed.toByteArray()) + ".";
+  }
+
+  boolean isForServer() {
+    return files.containsKey(CertificateAuthority.KEY_FILE);
+  }
+
+  /** The addresses at which clients reach the masters. */
+  List<String> masters() {
+    return peers.stream().map(peer -> peer.substring(peer.indexOf('/') + 1)).toList();
+  }
+
+  /** Whether a directory is without a CA's certificate, or has that of this cluster. */
+  boolean fits(Path directory) throws IOException {
+    Path file = directory.resolve(PemFiles.CA);
+    return !Files.exists(file) || Files.readString(file).equals(files.get(PemFiles.CA));
+  }
+
+  /** Writes the files. The CA's certificate comes last, and so marks a complete directory. */
+  void unpack(Path directory) throws IOException {
+    Host.makeDirectory(directory, 0700);
+    for (String file : FILES.reversed()) {
+      String text = files.get(file);
+      if (text != null) {
+        Host.write(directory.resolve(file), text.getBytes(StandardCharsets.UTF_8), 0600);
+      }
+    }
+  }
+}

@@ -1,0 +1,81 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.apache.commons.cli.Options;
+
+/** {@code ashlar invite}: prints an {@link Invitation}. The cluster does not change. */
+public final class InviteCommand extends DescribedCommand {
+  public InviteCommand() {
+    super(
+        "invite NAME [--client]",
+        "print an invitation for another host",
+        """
+        Keep it secret: a server's invitation holds the key of the CA, and a client's gives access to all files.
+        'ashlar security issue' makes credentials with limits.
+        """,
+        "ashlar invite host2 | ssh host2 ashlar join - --disk /dev/sdb --disk /dev/sdc",
+        "ashlar invite laptop --client | ssh laptop ashlar join -");
+  }
+
+  @Override
+  public Options options() {
+    return new Options()
+        .addOption(CommandOptions.flag("client", "for a host that only uses the cluster"));
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException {
+    String name = Invitation.checkName(in.operands(1, 1, "the NAME of the new host").getFirst());
+    if (!Files.isReadable(Host.CA.resolve(CertificateAuthority.KEY_FILE))) {
+      throw new FailedException(
+          "Cannot read the CA in "
+              + Host.CA
+              + ": run this command as root on a server of the cluster");
+    }
+    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
+    try (Cluster cluster = Cluster.open(in.terminal())) {
+      if (in.has("client")) {
+        if (cluster.server(name).isPresent()) {
+          throw new FailedException(name + " is the name of a server: give the client another one");
+        }
+        var _ =
+            CertificateAuthority.open(Host.CA)
+                .issue(
+                    PeerIdentity.of(name, IdentityRole.CLIENT),
+                    List.of(),
+                    CertificateAuthority.DEFAULT_CA_VALIDITY,
+                    temporary);
+      }
+      List<String> peers =
+          cluster.status().masters().stream()
+              .map(master ->
+                  master.name() + "=" + master.raftAddress() + "/" + master.clientAddress())
+              .toList();
+      in.terminal()
+          .out()
+          .println(
+              Invitation.of(
+                      name,
+                      peers,
+                      Host.requiresEncryption(in.terminal()),
+                      in.has("client") ? temporary : Host.CA)
+                  .encode());
+    } finally {
+      LocalFiles.delete(temporary);
+    }
+    return ExitCode.GOOD;
+  }
+}

@@ -1,0 +1,187 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.host.admin.SecurityCommand;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.linux.MountEntry;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.Inventory;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar leave}: takes a host out of its cluster. It erases no data disk. */
+public final class LeaveCommand extends DescribedCommand {
+  public LeaveCommand() {
+    super(
+        "leave [NAME] [--force] [--dry-run]",
+        "retire this host, or a dead one",
+        """
+        Moves the host's data to the others, and hands its master's vote to another host. Then it stops the services,
+        unmounts the disks, and deletes the configuration and the credentials. With a NAME, it retires that host from here,
+        and revokes its credentials. After an interruption, run the command again.
+        """,
+        "ashlar leave",
+        "ashlar leave host3");
+  }
+
+  @Override
+  public Options options() {
+    return new Options()
+        .addOption(
+            CommandOptions.flag(
+                "force",
+                "only clean up this host, without asking the cluster; its disks then count as lost"))
+        .addOption(Plan.DRY_RUN);
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    List<String> operands = in.operands(0, 1, "at most one NAME");
+    Plan plan = new Plan();
+    if (operands.isEmpty()
+        && !Files.exists(Host.MASTER_CONFIG)
+        && !Files.exists(Host.SERVER_CONFIG)) {
+      forget(plan, Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal()));
+      plan.execute(in);
+      return ExitCode.GOOD;
+    }
+    try (Closeable _ = Host.lock()) {
+      ChunkServerConfig server = Host.server(in.terminal());
+      boolean local = operands.isEmpty() || (server != null && operands.contains(server.name()));
+      if (!local && in.has("force")) {
+        throw new UsageException("--force applies only to this host");
+      }
+      // The chunk server's file is deleted once the cluster has let the host go.
+      try (Cluster cluster =
+          in.has("force") || (local && server == null) ? null : Cluster.open(in.terminal())) {
+        if (cluster != null) {
+          retire(
+              plan, cluster, local && server != null ? server.name() : operands.getFirst(), local);
+        }
+        if (local) {
+          cleanUp(plan, server, Host.master(in.terminal()), cluster != null);
+        }
+        plan.execute(in);
+      }
+    }
+    return ExitCode.GOOD;
+  }
+
+  private static void retire(Plan plan, Cluster cluster, String name, boolean local)
+      throws IOException {
+    Quorum quorum = new Quorum(cluster);
+    Optional<Inventory.Server> server = cluster.server(name);
+    Optional<ClusterStatus.Master> master =
+        quorum.memberOn(name, server.map(Inventory.Server::address).orElse("?:0"));
+    if (server.isEmpty() && master.isEmpty() && !local) {
+      throw new FailedException(
+          "No host is named "
+              + name
+              + ": see 'ashlar server list'. To lock a client out, use 'ashlar security revoke'");
+    }
+    if (server.isPresent() && cluster.servers().size() == 1) {
+      throw new FailedException(
+          name
+              + " is the last host, and has the only copy of all data. To give that up, add --force");
+    }
+    if (server.isPresent() && server.get().state().equals("up")) {
+      plan.add(
+          "Move the data of " + name + " to the other hosts",
+          () -> cluster.run("server", "drain", name, "--wait"));
+    } else if (server.isPresent()) {
+      // This comes first, because the leader refuses it if data would be lost.
+      plan.add(
+          "Give up the disks of " + name + ", and rebuild their data",
+          () -> cluster.run("server", "remove", name));
+    }
+    master.ifPresent(
+        member -> plan.add("Retire the master " + member.name(), () -> quorum.retire(member)));
+    if (!local) {
+      plan.add(
+          "Revoke the credentials of " + name,
+          () -> cluster.run(new SecurityCommand(), "revoke", name));
+    }
+    if (server.isPresent() && server.get().state().equals("up")) {
+      plan.add("Remove the server " + name, () -> cluster.run("server", "remove", name));
+    }
+  }
+
+  /**
+   * @param retired whether the cluster has let the master go, so that its directory is useless
+   */
+  private static void cleanUp(
+      Plan plan, @Nullable ChunkServerConfig server, @Nullable MasterConfig master, boolean retired)
+      throws IOException {
+    if (!Files.exists(Host.CA)) {
+      throw new FailedException(
+          "This host was set up by hand: retire it from another host, or with 'ashlar server drain' and 'ashlar masters remove'");
+    }
+    requireNoMounts();
+    plan.add(
+        "Stop and disable the services, and unmount the disks",
+        () -> {
+          Host.run(
+              "systemctl",
+              "disable",
+              "--now",
+              "ashlar-s3",
+              "ashlar-nbd",
+              Host.SERVER_UNIT,
+              Host.MASTER_UNIT);
+          for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
+            Storage.release(disk.path());
+          }
+          Files.deleteIfExists(Host.SERVER_CONFIG);
+          if (master != null && retired) {
+            LocalFiles.delete(master.dir());
+          }
+          if (master != null) {
+            Storage.release(master.dir().resolve("..").normalize());
+          }
+          Files.deleteIfExists(HostDefaults.KNOWN_MASTERS);
+          Files.deleteIfExists(Host.MASTER_CONFIG);
+        });
+    forget(plan, Host.ETC);
+  }
+
+  private static void requireNoMounts() throws IOException {
+    for (MountEntry mount : MountEntry.all()) {
+      if (mount.type().startsWith("fuse.ashlar")) {
+        throw new FailedException(
+            mount.point() + " still uses the cluster: unmount it, or unmap its volume");
+      }
+    }
+  }
+
+  private static void forget(Plan plan, Path directory) throws IOException {
+    if (!Files.exists(directory.resolve(HostDefaults.FILE))
+        && !Files.exists(directory.resolve("ca"))) {
+      throw new FailedException(
+          "This host belongs to no cluster: there is no " + directory.resolve(HostDefaults.FILE));
+    }
+    requireNoMounts();
+    plan.add(
+        "Delete the configuration and the credentials in " + directory,
+        () -> {
+          for (String name : List.of("credentials", "environment", "ca", HostDefaults.FILE)) {
+            LocalFiles.delete(directory.resolve(name));
+          }
+        });
+  }
+}

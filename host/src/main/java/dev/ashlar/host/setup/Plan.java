@@ -1,0 +1,57 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.commons.cli.Option;
+
+/**
+ * The steps of a command that changes this host. All checks run while the plan is made, so a
+ * refusal changes nothing. Each step can be repeated.
+ */
+final class Plan {
+  static final Option DRY_RUN =
+      CommandOptions.flag("dry-run", "check, print the steps, and change nothing");
+
+  @FunctionalInterface
+  interface Work {
+    void run() throws UsageException, IOException, InterruptedException;
+  }
+
+  private record Step(String description, Work work) {}
+
+  private final List<Step> steps = new ArrayList<>();
+
+  /**
+   * @param description an imperative sentence without its period
+   */
+  void add(String description, Work work) {
+    steps.add(new Step(description, work));
+  }
+
+  void execute(Invocation in) throws UsageException, IOException, InterruptedException {
+    PrintStream out = in.terminal().out();
+    for (Step step : steps) {
+      out.println((steps.indexOf(step) + 1) + ". " + Terminal.harmless(step.description) + ".");
+      out.flush();
+      try {
+        if (!in.has("dry-run")) {
+          step.work.run();
+        }
+      } catch (IOException e) {
+        throw new FailedException(
+            Program.explain(e).replaceFirst("\\.?\\z", ". ") + "The command can be repeated", e);
+      }
+    }
+    if (in.has("dry-run")) {
+      out.println("This was a dry run: nothing was changed.");
+    }
+  }
+}

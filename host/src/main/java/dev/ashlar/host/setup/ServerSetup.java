@@ -1,0 +1,323 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.host.config.PathSyntax;
+import dev.ashlar.host.config.Setting;
+import dev.ashlar.host.config.ValueSyntax;
+import dev.ashlar.host.server.HttpOption;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.commons.cli.Option;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes this host a server of a cluster, for {@code init} and {@code join}. A configuration file
+ * that exists is kept, so a repeated run continues where the last one ended.
+ */
+final class ServerSetup {
+  private static final Duration FIRST_CONTACT = Duration.ofSeconds(20);
+
+  private final Invocation in;
+  private final Invitation invitation;
+  private final String name;
+  private final boolean founder;
+  private final boolean encrypted;
+  private final @Nullable MasterConfig master;
+  private final @Nullable ChunkServerConfig server;
+  private final String address;
+  private final Plan plan = new Plan();
+
+  ServerSetup(Invocation in, Invitation invitation) throws UsageException, IOException {
+    this.in = in;
+    this.invitation = invitation;
+    name = invitation.name();
+    founder = invitation.peers().isEmpty();
+    master = Host.master(in.terminal());
+    server = Host.server(in.terminal());
+    encrypted =
+        invitation.encrypted() || in.has("encrypt") || Host.requiresEncryption(in.terminal());
+    address =
+        in.has("address")
+            ? OwnAddress.bracketed(in.text("address", ""))
+            : master != null
+                ? Quorum.hostOf(master.clientAddress())
+                : OwnAddress.detect(invitation.masters());
+  }
+
+  static Options options() {
+    return new Options()
+        .addOption(
+            Option.builder()
+                .longOpt("disk")
+                .hasArg()
+                .type(List.class)
+                .argName("DISK")
+                .desc("a blank device, which is formatted, or a directory; repeat for each disk")
+                .get())
+        .addOption(
+            CommandOptions.value(
+                "master-disk",
+                "DISK",
+                "a blank device or a directory for the metadata, best on an SSD (default: the system's disk)"))
+        .addOption(
+            CommandOptions.value(
+                "address",
+                "HOST",
+                "the fixed address at which others reach this host (default: detected)"))
+        .addOption(
+            CommandOptions.flag(
+                "encrypt", "put the disks and the metadata on LUKS, and refuse others"))
+        .addOption(Plan.DRY_RUN);
+  }
+
+  /** Parses disks, and refuses two names for one device. */
+  static List<DiskDir> disks(Invocation in, String where, List<String> texts)
+      throws UsageException, IOException {
+    List<DiskDir> disks =
+        new PathSyntax(in.terminal()::variable)
+            .disks(
+                texts.stream().map(text -> new Setting(where, text, Setting.Source.FLAG)).toList());
+    Set<Object> seen = new HashSet<>();
+    for (DiskDir disk : disks) {
+      Path path = disk.path();
+      if (path.toString().chars().anyMatch(Character::isISOControl)) {
+        throw new UsageException(where + ": the path of a disk must not hold control characters");
+      }
+      if (Files.exists(path)
+          && !seen.add(
+              Storage.isBlockDevice(path)
+                  ? Files.getAttribute(path, "unix:rdev")
+                  : path.toRealPath())) {
+        throw new UsageException(where + ": " + path + " is named twice");
+      }
+    }
+    return disks;
+  }
+
+  void run() throws UsageException, IOException, InterruptedException {
+    if (!in.has("disk")) {
+      throw new UsageException("A server needs at least one --disk");
+    }
+    List<String> texts = new ArrayList<>(List.of(in.line().getOptionValues("disk")));
+    List<DiskDir> sources = disks(in, "--disk", texts);
+    Path masterSource = null;
+    if (in.has("master-disk")) {
+      texts.add(in.text("master-disk", ""));
+      masterSource = disks(in, "--master-disk", texts).getLast().path();
+    }
+    checkEarlierSetup();
+    for (int port :
+        master == null
+            ? List.of(Host.MASTER_PORT, Host.RAFT_PORT, Host.SERVER_PORT)
+            : List.<Integer>of()) {
+      OwnAddress.requireFree(address, port);
+    }
+    if (!founder) {
+      checkCluster();
+    }
+
+    plan.add(
+        "Write the CA and the credentials of " + name + " to " + Host.ETC, this::writeCredentials);
+    Storage storage =
+        new Storage(plan, Storage.label(invitation.files().get(PemFiles.CA), name), encrypted);
+    List<DiskDir> disks = storage.addDisks(sources, server == null ? List.of() : server.disks());
+    for (DiskDir disk : disks) {
+      if (founder && master == null && DiskHome.exists(disk.path())) {
+        throw new FailedException(
+            disk.path() + " holds a disk of another cluster: choose an empty directory");
+      }
+    }
+    String masterName = master == null ? Quorum.newName(name) : master.name();
+    Path masterDirectory =
+        master == null ? storage.addMaster(masterSource).resolve(masterName) : master.dir();
+    plan.add(
+        "Configure a master and a chunk server at " + address + ", with TLS",
+        () -> configure(masterName, masterDirectory, disks));
+    plan.add(
+        "Enable and start their services",
+        () -> Host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT));
+    plan.add(
+        founder
+            ? "Wait for the cluster to form"
+            : "Join the cluster, and complete its three masters",
+        () -> enter(disks));
+    plan.execute(in);
+  }
+
+  private void checkEarlierSetup() throws UsageException, IOException {
+    if ((master != null || server != null) && !Files.exists(Host.CA)) {
+      throw new FailedException(
+          "This host was set up by hand. To start over, move " + Host.ETC + " away");
+    }
+    boolean foundedHere = master == null || master.peers().getFirst().name().equals(master.name());
+    if (!invitation.fits(Host.CA) || (founder && !foundedHere)) {
+      throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
+    }
+    if (server != null && !server.name().equals(name)) {
+      throw new FailedException(
+          "This host is already "
+              + server.name()
+              + " in this cluster: use that name, or run 'ashlar leave' first");
+    }
+    if (master != null && !Quorum.hostOf(master.clientAddress()).equals(address)) {
+      throw new FailedException(
+          "This host already has the address "
+              + master.clientAddress()
+              + ": leave out --address, or run 'ashlar leave' first");
+    }
+    if (server != null && encrypted && !Host.requiresEncryption(in.terminal())) {
+      throw new FailedException(
+          "This host was set up without encryption: run 'ashlar leave', and erase its disks first");
+    }
+  }
+
+  /** Checks with temporary credentials that the cluster answers, and that the name is free. */
+  private void checkCluster() throws IOException {
+    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
+    try {
+      invitation.unpack(temporary);
+      Path admin = temporary.resolve("admin");
+      var _ =
+          CertificateAuthority.open(temporary)
+              .issue(PeerIdentity.of(name, IdentityRole.ADMIN), admin);
+      try (Cluster cluster =
+          new Cluster(
+              new HostDefaults(invitation.masters(), admin), in.terminal(), FIRST_CONTACT)) {
+        Optional<Inventory.Server> namesake =
+            cluster.server(name).filter(known -> known.state().equals("up"));
+        if (server == null && namesake.isPresent()) {
+          throw new FailedException(
+              "A host named "
+                  + name
+                  + " already runs at "
+                  + namesake.get().address()
+                  + ": invite this one under another name");
+        }
+      }
+    } finally {
+      LocalFiles.delete(temporary);
+    }
+  }
+
+  /** The certificates last as long as the CA, so that nobody has to renew them. */
+  private void writeCredentials() throws IOException, InterruptedException {
+    invitation.unpack(Host.CA);
+    Host.makeDirectory(Host.CREDENTIALS, 0755);
+    CertificateAuthority ca = CertificateAuthority.open(Host.CA);
+    List<String> hosts =
+        Stream.of(name, address.replaceAll("[\\[\\]]", ""))
+            .filter(host -> !host.contains("_"))
+            .distinct()
+            .toList();
+    for (IdentityRole role : IdentityRole.values()) {
+      Path directory = Host.CREDENTIALS.resolve(role.label());
+      var _ =
+          ca.issue(
+              PeerIdentity.of(name, role),
+              hosts,
+              CertificateAuthority.DEFAULT_CA_VALIDITY,
+              directory);
+      if (role != IdentityRole.ADMIN) {
+        Host.run("chown", "-R", "-h", Host.USER + ":", directory.toString());
+      }
+    }
+  }
+
+  private void configure(String masterName, Path masterDirectory, List<DiskDir> disks)
+      throws UsageException, IOException, InterruptedException {
+    String client = address + ":" + Host.MASTER_PORT;
+    String raft = address + ":" + Host.RAFT_PORT;
+    List<String> masters = founder ? List.of(client) : invitation.masters();
+    if (master == null) {
+      Host.write(
+          Host.MASTER_CONFIG,
+          configFile(
+              "master",
+              HttpOption.MASTER_PORT,
+              "name=" + masterName,
+              "dir=" + ValueSyntax.quote(masterDirectory.toString()),
+              "client=" + client,
+              "raft=" + raft,
+              "peers="
+                  + (founder
+                      ? masterName + "=" + raft + "/" + client
+                      : String.join(",", invitation.peers())),
+              founder ? "policy=" + PolicyChoice.of(List.of(disks.size())) : "join=true"));
+    }
+    if (server == null) {
+      Host.write(
+          Host.SERVER_CONFIG,
+          configFile(
+              "chunk-server",
+              HttpOption.CHUNK_SERVER_PORT,
+              "name=" + name,
+              "listen=" + address + ":" + Host.SERVER_PORT,
+              "masters=" + String.join(",", masters),
+              "masters-file=" + HostDefaults.KNOWN_MASTERS,
+              disks.stream().map(DiskActions::line).collect(Collectors.joining("\n"))));
+    }
+    DiskActions.configure(in.terminal(), disks);
+    ClientSetup.configure(Host.ETC, masters, IdentityRole.ADMIN);
+  }
+
+  private String configFile(String command, int httpPort, String... lines) {
+    return """
+    # The keys are the flags of 'ashlar %s --help'.
+    credentials=%s
+    require-encryption=%s
+    http=127.0.0.1:%d
+    %s
+    """
+        .formatted(
+            command,
+            Host.CREDENTIALS.resolve(command),
+            encrypted,
+            httpPort,
+            String.join("\n", lines));
+  }
+
+  private void enter(List<DiskDir> disks) throws UsageException, IOException, InterruptedException {
+    try (Cluster cluster = Cluster.open(in.terminal())) {
+      Cluster.awaitService(
+          Host.MASTER_UNIT,
+          "The master has not started",
+          () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
+      // If the directory is ever lost, the master must not found a second cluster.
+      Host.edit(Host.MASTER_CONFIG, "join=true"::equals, "join=true");
+      cluster.admit(name, disks, true);
+      DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));
+      new Quorum(cluster).complete();
+      cluster.describe();
+      if (cluster.status().masters().size() == 1) {
+        in.terminal()
+            .out()
+            .println(
+                "Its metadata is on one host until there are three. To add one: ashlar invite NAME | ssh NAME ashlar join - --disk DISK");
+      }
+    }
+  }
+}
