@@ -243,7 +243,7 @@ final class DiskSet implements AutoCloseable {
    */
   synchronized List<ServedDisk> reconfigure(List<DiskDir> dirs) {
     List<Path> wanted = dirs.stream().map(DiskDir::path).toList();
-    for (Opening opening : openings) {
+    for (Opening opening : List.copyOf(openings)) {
       if (opening.failed() || !wanted.contains(opening.dir.path())) {
         openings.remove(opening);
         opening.gate.close();

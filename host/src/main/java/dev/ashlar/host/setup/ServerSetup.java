@@ -143,7 +143,8 @@ final class ServerSetup {
     plan.add(
         "Write the CA and the credentials of " + name + " to " + Host.ETC, this::writeCredentials);
     Storage storage =
-        new Storage(plan, Storage.label(invitation.files().get(PemFiles.CA), name), encrypted);
+        new Storage(
+            plan, Storage.label(invitation.files().getOrDefault(PemFiles.CA, ""), name), encrypted);
     List<DiskDir> disks = storage.addDisks(sources, server == null ? List.of() : server.disks());
     for (DiskDir disk : disks) {
       if (founder && master == null && DiskHome.exists(disk.path())) {
