@@ -172,7 +172,7 @@
       <plugin><groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.2</version></plugin>
       <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
       <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
-      <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
+      <plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version></plugin>
       <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version><configuration>
         <argLine>@{argLine} ${jvm.flags} ${test.jit.flags} -XX:+UseSerialGC -XX:+UseTransparentHugePages -Dio.netty.leakDetection.level=${leak.detection}</argLine>
         <!-- File names are UTF-8 in any locale, as under bin/ashlar. -->

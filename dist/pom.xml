@@ -22,33 +22,16 @@
         <attach>false</attach><tarLongFileMode>posix</tarLongFileMode>
       </configuration>
     </execution></executions></plugin>
-    <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><executions><execution>
-      <phase>package</phase><goals><goal>jdeb</goal></goals><configuration>
-        <deb>${project.build.directory}/ashlar_${project.version}_all.deb</deb>
-        <controlDir>${project.basedir}/src/deb</controlDir><skipPOMs>false</skipPOMs><attach>false</attach>
-        <dataSet>
-          <data><type>directory</type><src>${unpacked}/bin</src>
-            <mapper><type>perm</type><prefix>/usr/lib/ashlar/bin</prefix><filemode>755</filemode></mapper></data>
-          <data><type>directory</type><src>${unpacked}/lib</src>
-            <mapper><type>perm</type><prefix>/usr/lib/ashlar/lib</prefix><filemode>644</filemode></mapper></data>
-          <data><type>directory</type><src>${unpacked}/deploy/systemd</src>
-            <mapper><type>perm</type><prefix>/lib/systemd/system</prefix><filemode>644</filemode></mapper></data>
-          <data><type>directory</type><src>${unpacked}/deploy/config</src>
-            <mapper><type>perm</type><prefix>/usr/share/ashlar/examples</prefix><filemode>644</filemode></mapper></data>
-          <data><type>directory</type><src>${unpacked}/deploy/completion</src>
-            <mapper><type>perm</type><prefix>/usr/share/bash-completion/completions</prefix><filemode>644</filemode></mapper></data>
-          <data><type>directory</type><src>${unpacked}/docs</src>
-            <mapper><type>perm</type><prefix>/usr/share/doc/ashlar/docs</prefix><filemode>644</filemode></mapper></data>
-          <data><type>file</type><src>${unpacked}/README.md</src>
-            <mapper><type>perm</type><prefix>/usr/share/doc/ashlar</prefix><filemode>644</filemode></mapper></data>
-          <data><type>file</type><src>${unpacked}/LICENSE</src>
-            <mapper><type>perm</type><prefix>/usr/share/doc/ashlar</prefix><filemode>644</filemode></mapper></data>
-          <data><type>link</type><linkName>/usr/bin/ashlar</linkName><linkTarget>../lib/ashlar/bin/ashlar</linkTarget></data>
-          <data><type>link</type><linkName>/sbin/mount.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/mount.ashlar</linkTarget></data>
-          <data><type>link</type><linkName>/sbin/mount.fuse.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/mount.ashlar</linkTarget></data>
-          <data><type>link</type><linkName>/sbin/umount.fuse.ashlar</linkName><linkTarget>/usr/lib/ashlar/bin/umount.ashlar</linkTarget></data>
-        </dataSet>
-      </configuration>
-    </execution></executions></plugin>
   </plugins></build>
+  <profiles><profile>
+    <id>deb</id>
+    <activation><file><exists>/etc/debian_version</exists></file></activation>
+    <build><plugins><plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><executions><execution>
+      <phase>package</phase><goals><goal>exec</goal></goals><configuration>
+        <executable>${project.basedir}/build-deb</executable>
+        <arguments><argument>${unpacked}</argument><argument>${project.build.directory}</argument></arguments>
+        <environmentVariables><JAVA_HOME>${java.home}</JAVA_HOME></environmentVariables>
+      </configuration>
+    </execution></executions></plugin></plugins></build>
+  </profile></profiles>
 </project>
