@@ -1,6 +1,7 @@
 package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -14,9 +15,11 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -186,6 +189,20 @@ final class Cluster implements AutoCloseable {
         disks.stream().map(disk -> disk.path().toString()).collect(Collectors.toSet());
     Predicate<Inventory.Disk> isNew =
         disk -> disk.server().equals(server) && paths.contains(disk.path());
+    Set<String> known =
+        disksOf(server).stream()
+            .filter(disk -> !disk.mode().equals("removed"))
+            .map(Inventory.Disk::path)
+            .collect(Collectors.toSet());
+    for (DiskDir disk : disks) {
+      if (!known.contains(disk.path().toString())
+          && DiskHome.exists(disk.path())) { // it may have been removed earlier
+        var _ =
+            Calls.orNull(
+                () -> admin().administer("disk-resume", List.of(server + ":" + disk.path())),
+                ErrorCode.NOT_FOUND);
+      }
+    }
     awaitService(
         Host.SERVER_UNIT,
         "The disks have not entered service",
@@ -209,7 +226,9 @@ final class Cluster implements AutoCloseable {
 
   /** Prints the usable space, and what may fail. */
   void describe() throws IOException {
-    int parity = Policy.parse(status().policy()).m();
+    ClusterStatus status = status();
+    // Placement groups for a new policy take a moment. Older data may tolerate less for good.
+    int parity = status.dataBytes() > 0 ? 0 : Policy.parse(status.policy()).m();
     int hosts = servers().size();
     var _ =
         await(
@@ -217,21 +236,23 @@ final class Cluster implements AutoCloseable {
             () -> {
               HealthReport.Tolerance now = admin().health().tolerance();
               return now.disks() >= parity
-                  && (hosts < PolicyChoice.REDUNDANT_HOSTS
+                  && (parity == 0
+                      || hosts < PolicyChoice.REDUNDANT_HOSTS
                       || Math.min(now.hosts(), now.masters()) > 0);
             });
     HealthReport.Tolerance tolerance = admin().health().tolerance();
+    int spareHosts = Math.min(tolerance.hosts(), tolerance.masters());
     MasterReply.Space space = fs.statfs();
     terminal
         .out()
         .printf(
-            "The cluster has %s and %s, and holds %s at %s. %s or %s may fail.%n",
+            "The cluster has %s and %s, and holds %s at %s. %s may fail, %s.%n",
             Plural.of(hosts, "host"),
             Plural.of(disksPerHost(_ -> true).stream().mapToInt(Integer::intValue).sum(), "disk"),
             Sizes.human(space.usableBytes()),
             space.policy(),
             Plural.of(tolerance.disks(), "disk"),
-            Plural.of(Math.min(tolerance.hosts(), tolerance.masters()), "host"));
+            spareHosts == 0 ? "but no host" : "or " + Plural.of(spareHosts, "host"));
   }
 
   @Override

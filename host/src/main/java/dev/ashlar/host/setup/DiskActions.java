@@ -148,11 +148,13 @@ public final class DiskActions {
         });
     plan.add(
         "Unmount it, and take it out of the configuration",
-        () -> {
-          Storage.release(old.path());
-          Host.edit(Host.SERVER_CONFIG, line::equals);
-          Host.run("systemctl", "reload", Host.SERVER_UNIT);
-        });
+        () ->
+            Storage.release(
+                old.path(),
+                () -> {
+                  Host.edit(Host.SERVER_CONFIG, line::equals);
+                  Host.run("systemctl", "reload", Host.SERVER_UNIT);
+                }));
   }
 
   /** Removes the disks that a dead host of the same name had. The leader refuses a loss of data. */

@@ -145,14 +145,14 @@ public final class LeaveCommand extends DescribedCommand {
               Host.SERVER_UNIT,
               Host.MASTER_UNIT);
           for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
-            Storage.release(disk.path());
+            Storage.release(disk.path(), () -> {});
           }
           Files.deleteIfExists(Host.SERVER_CONFIG);
           if (master != null && retired) {
             LocalFiles.delete(master.dir());
           }
           if (master != null) {
-            Storage.release(master.dir().resolve("..").normalize());
+            Storage.release(master.dir().resolve("..").normalize(), () -> {});
           }
           Files.deleteIfExists(HostDefaults.KNOWN_MASTERS);
           Files.deleteIfExists(Host.MASTER_CONFIG);

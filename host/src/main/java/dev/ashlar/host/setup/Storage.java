@@ -5,16 +5,20 @@ import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.UsageException;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -39,6 +43,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
   private static final Path MASTER_IMAGE = Path.of("/var/lib/ashlar-master.luks");
   private static final long MAX_IMAGE_BYTES = 32L << 30;
   private static final long MIN_BYTES = 512L << 20;
+  private static final Duration UNMOUNT_TIMEOUT = Duration.ofSeconds(30);
   private static final int KEY_BYTES = 64;
   private static final String LUKS = "crypto_LUKS";
 
@@ -326,20 +331,33 @@ record Storage(Plan plan, String label, boolean encrypted) {
     return fields.length > index && !fields[0].startsWith("#") && fields[index].equals(value);
   }
 
-  /** Unmounts and locks a device that this class has prepared. Its data stays. */
-  static void release(Path point) throws IOException, InterruptedException {
+  /**
+   * Unmounts and locks a device that this class has prepared. Its data stays.
+   *
+   * @param stopUsing runs once the boot no longer mounts the device
+   */
+  static void release(Path point, Plan.Work stopUsing)
+      throws UsageException, IOException, InterruptedException {
     if (!MOUNT_POINTS.equals(point.getParent())
         || !point.getFileName().toString().matches("\\p{XDigit}{8}")) {
+      stopUsing.run();
       return;
     }
-    if (isMounted(point)) {
-      Host.run("umount", "--lazy", point.toString()); // a failing disk may hang
-    }
-    if (Host.lines(CRYPTTAB).stream().anyMatch(line -> hasField(line, 0, mapping(point)))) {
-      Host.run("systemctl", "stop", "--no-block", unlockUnit(point));
+    boolean encrypted = Files.exists(Path.of("/dev/mapper", mapping(point)));
+    if (Files.exists(CRYPTTAB)) {
       Host.edit(CRYPTTAB, line -> hasField(line, 0, mapping(point)));
     }
     Host.edit(FSTAB, line -> hasField(line, 1, point.toString()));
+    stopUsing.run();
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, UNMOUNT_TIMEOUT);
+    while (isMounted(point) && !Host.succeeds("umount", point.toString())) {
+      if (!deadline.pause()) {
+        Host.run("umount", "--lazy", point.toString()); // a failing disk may hang
+      }
+    }
+    if (encrypted) {
+      Host.run("systemctl", "stop", unlockUnit(point));
+    }
     Host.run("systemctl", "daemon-reload");
     Files.deleteIfExists(point);
   }
