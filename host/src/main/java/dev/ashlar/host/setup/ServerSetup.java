@@ -310,8 +310,8 @@ final class ServerSetup {
       // If the directory is ever lost, the master must not found a second cluster.
       Host.edit(Host.MASTER_CONFIG, "join=true"::equals, "join=true");
       cluster.admit(name, disks, true);
-      DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));
       new Quorum(cluster).complete();
+      DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));
       cluster.describe();
       if (cluster.status().masters().size() == 1) {
         in.terminal()

@@ -408,9 +408,8 @@ public final class DiskStore implements BlockStore {
       return;
     }
     state.index.close();
-    try {
+    try (directory) {
       state.log.close();
-      directory.close();
     } catch (IOException e) {
       LOG.warn("Disk {}: closing {} failed", DiskName.id(diskId()), directory.path(), e);
     }
