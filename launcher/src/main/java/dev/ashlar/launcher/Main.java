@@ -6,6 +6,7 @@ import dev.ashlar.cli.internal.process.ProcessSetup;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.host.server.MaintenanceProcess;
+import dev.ashlar.volume.internal.mapping.ClientShutdown;
 import java.util.List;
 
 /**
@@ -36,6 +37,9 @@ public final class Main {
     }
     if (arguments.length > 0 && arguments[0].equals(MaintenanceProcess.COMMAND)) {
       return MaintenanceProcess.run(List.of(arguments).subList(1, arguments.length));
+    }
+    if (arguments.length == 1 && arguments[0].equals(ClientShutdown.COMMAND)) {
+      return ClientShutdown.run(terminal);
     }
     return program(terminal).run(arguments);
   }

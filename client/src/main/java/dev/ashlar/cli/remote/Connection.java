@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.StaleReads;
@@ -30,7 +31,9 @@ public final class Connection implements AutoCloseable {
     fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
     stopHook = Thread.ofPlatform().name("close-session").unstarted(this::stop);
-    Runtime.getRuntime().addShutdownHook(stopHook);
+    if (!ShutdownHook.running()) { // a mapping that is stopping may have to restart its gateway
+      Runtime.getRuntime().addShutdownHook(stopHook);
+    }
   }
 
   /** Returns the options of every command that connects to a cluster. */

@@ -271,6 +271,20 @@ class MountTest {
   }
 
   @Test
+  void waitingMountAppearsWhenTheMasterAnswers() {
+    assertFails(tryMount("c", "--wait", "--path=/missing"), "missing");
+    cluster.signal("master-1", "STOP");
+    try {
+      String said = tryMount("c", "--wait-in-background").mustSucceed().out();
+      assertTrue(said.startsWith("Waiting for the cluster"), said);
+    } finally {
+      cluster.signal("master-1", "CONT");
+    }
+    Await.until(
+        "the mount appears", VolumeRig.LIMIT, () -> rig.attempt("mountpoint c").exit() == 0);
+  }
+
+  @Test
   void callsWaitForChunkServers() throws IOException {
     mount("c", "--io-timeout=2s");
     rig.sh("seq 200000 | tee expected >a/stored");

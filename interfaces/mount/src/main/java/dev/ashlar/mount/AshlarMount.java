@@ -161,8 +161,8 @@ public final class AshlarMount implements Closeable {
     }
   }
 
-  /** Removes a mount whose process died. */
-  private static void prepare(Path target) throws IOException {
+  /** Checks the mount point, and removes a mount whose process died. */
+  public static void prepare(Path target) throws IOException {
     KernelMount existing = KernelMount.at(target).orElse(null);
     if (existing != null && existing.type().equals(TYPE)) {
       if (!existing.isDead()) {

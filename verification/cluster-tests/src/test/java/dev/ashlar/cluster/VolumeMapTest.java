@@ -62,7 +62,7 @@ class VolumeMapTest {
   @Test
   void aFileSystemOutlivesItsGateway() throws IOException {
     rig.volume("create ext4 256m");
-    String device = map("ext4");
+    String device = map("ext4 --link link");
     assertEquals(device, map("ext4"));
     rig.sh("mkfs.ext4 -q " + device + "; mount -o errors=remount-ro " + device + " mnt");
     rig.mustFail("./ashlar volume unmap ext4", "mounted on");
@@ -79,7 +79,8 @@ class VolumeMapTest {
     writer.mustSucceed();
     assertEquals("active", mapped("state"));
     String processes = mapped("pid") + " " + mapped("gatewayPid");
-    rig.sh("umount mnt; ./ashlar volume unmap " + device);
+    rig.sh("umount mnt; [ $(realpath link) = " + device + " ]");
+    rig.sh("./ashlar volume unmap " + device + "; [ ! -e link ]");
     assertEquals("", mapped("name"));
     rig.sh(
         "for pid in "
@@ -126,6 +127,18 @@ class VolumeMapTest {
     rig.mustFail("dd if=/dev/zero of=" + device + " bs=4k count=1 conv=fsync", "error");
     rig.sh("cmp -n 4M data " + map("killed"));
     rig.sh("kill -9 " + mapped("pid") + "; ./ashlar volume unmap killed; [ \"$(ls m)\" = lock ]");
+  }
+
+  @Test
+  void sigtermToBothProcessesFlushesAMountedFileSystem() {
+    rig.volume("create signalled 32m");
+    String device = map("signalled");
+    rig.sh("mkfs.ext4 -q " + device + "; mount " + device + " mnt; cp data mnt/");
+    rig.sh("kill " + mapped("pid, .[].gatewayPid").replace('\n', ' '));
+    Await.until(
+        "the mapping has stopped", VolumeRig.LIMIT, () -> mapped("state").equals("stopped"));
+    rig.volume("export signalled ./copy");
+    rig.sh("umount mnt; mount -o loop copy mnt; cmp data mnt/data");
   }
 
   @Test
@@ -178,6 +191,7 @@ class VolumeMapTest {
     rig.tryVolume("import - short", new byte[] {1}).mustSucceed();
     rig.mustFail("./ashlar volume map missing", "does not exist");
     rig.mustFail("./ashlar volume map short", "ashlar volume resize short 512");
+    rig.mustFail("./ashlar volume map short --link data", "--link must name");
     rig.mustFail("./ashlar volume unmap short", "is not mapped");
     assertEquals("", mapped("name"));
   }

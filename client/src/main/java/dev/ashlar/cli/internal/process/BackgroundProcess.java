@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Starts a mount or a mapping in a process that outlives the command. */
 public final class BackgroundProcess {
@@ -14,20 +15,33 @@ public final class BackgroundProcess {
   private BackgroundProcess() {}
 
   /**
-   * Relays the output of the new process until it is ready or has failed. Returns an exit code.
+   * Relays the output of the new process until it is ready or has failed. Returns an exit code. A
+   * signal that ends this command before then also ends the new process.
    *
-   * @param ready the start of the line that reports success
+   * @param kind "mount" or "mapping"
+   * @param subject the mount point or the volume
+   * @param ready recognises the line that reports success
    */
-  public static int start(List<String> command, String ready, Terminal terminal)
+  public static int start(
+      String kind, String subject, List<String> command, Predicate<String> ready, Terminal terminal)
       throws IOException, InterruptedException {
-    ProcessBuilder builder = new ProcessBuilder(command);
+    ProcessBuilder builder = new ProcessBuilder(ClientUnits.inScope(kind, subject, command));
     if (System.getProperty("java.class.path").startsWith("/")) {
       builder.directory(Path.of("/").toFile()); // keeps no other mount busy
     }
     Process process = builder.redirectErrorStream(true).start();
+    Thread cancel =
+        Thread.ofPlatform()
+            .name("cancel-start")
+            .unstarted(() -> {
+              process.descendants().forEach(ProcessHandle::destroy);
+              process.destroy();
+            });
+    Runtime.getRuntime().addShutdownHook(cancel);
     try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
       for (String line = output.readLine(); line != null; line = output.readLine()) {
-        if (line.startsWith(ready)) {
+        if (ready.test(line)) {
+          Runtime.getRuntime().removeShutdownHook(cancel);
           terminal.out().println(line);
           return ExitCode.GOOD;
         }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -55,6 +56,18 @@ public record LocalDevice(Driver driver, int index) {
 
   public Path path() {
     return Path.of("/dev/" + driver + index);
+  }
+
+  /** The nodes of this device, of its partitions, and of devices that are built on those. */
+  public List<Path> withDependents() {
+    List<String> names = new ArrayList<>(List.of(driver.toString() + index));
+    for (int i = 0; i < names.size(); i++) {
+      String name = names.get(i);
+      Path directory = Path.of("/sys/class/block", name);
+      entries(directory).stream().filter(entry -> entry.startsWith(name + "p")).forEach(names::add);
+      names.addAll(entries(directory.resolve("holders")));
+    }
+    return names.stream().map(name -> Path.of("/dev", name)).toList();
   }
 
   /** Describes how the device or one of its partitions is in use, as a sentence fragment. */

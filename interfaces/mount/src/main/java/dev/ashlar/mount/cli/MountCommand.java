@@ -2,6 +2,8 @@ package dev.ashlar.mount.cli;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
@@ -16,6 +18,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -35,6 +39,9 @@ import org.slf4j.LoggerFactory;
 public final class MountCommand extends DescribedCommand {
   private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
   private static final String READY = "Mounted ";
+  private static final String WAITING = "Waiting for the cluster ";
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration PROBE_PAUSE = Duration.ofSeconds(1);
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 32, 1024);
 
   private final GatewayMonitor.Factory http;
@@ -68,6 +75,12 @@ public final class MountCommand extends DescribedCommand {
             false,
             "walk paths faster, but see others' renames up to 0.5s late")
         .addOption(null, "foreground", false, "keep running until unmounted")
+        .addOption(null, "wait", false, "wait without a time limit until the masters answer")
+        .addOption(
+            null,
+            "wait-in-background",
+            false,
+            "like --wait, but return if they do not answer within 5s")
         .addOption(
             CommandOptions.value(
                 "options", "LIST", "any of suid,dev,noexec; default nosuid,nodev,exec"))
@@ -108,6 +121,10 @@ public final class MountCommand extends DescribedCommand {
     } else {
       Logs.toStandardError();
     }
+    if (in.has("wait") || in.has("wait-in-background")) {
+      AshlarMount.prepare(target);
+      awaitCluster(in, config, remote);
+    }
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.load(in));
@@ -130,6 +147,37 @@ public final class MountCommand extends DescribedCommand {
       LOG.info("{} was unmounted", target);
     }
     return ExitCode.GOOD;
+  }
+
+  private static void awaitCluster(Invocation in, ClientConfig config, String remote)
+      throws IOException, InterruptedException {
+    for (boolean first = true; ; first = false) {
+      try (AshlarFileSystem fs =
+          AshlarFileSystem.connect(
+              config.withMasterDeadline(PROBE_TIMEOUT), CredentialsOption.load(in))) {
+        var _ = fs.resolve(remote);
+        return;
+      } catch (AshlarException e) {
+        if (!Retry.isTemporary(e)) {
+          if (!first) { // the command may have returned
+            LOG.error("Cannot mount {}: {}", remote, Program.explain(e));
+          }
+          throw e;
+        }
+        if (first) {
+          in.terminal()
+              .out()
+              .println(
+                  WAITING
+                      + "(pid "
+                      + ProcessHandle.current().pid()
+                      + "): "
+                      + Terminal.harmless(Program.explain(e)));
+          in.terminal().out().flush();
+        }
+      }
+      Thread.sleep(PROBE_PAUSE);
+    }
   }
 
   static Path mountPoint(Invocation in) throws UsageException {
@@ -191,6 +239,11 @@ public final class MountCommand extends DescribedCommand {
       }
     }
     return BackgroundProcess.start(
-        JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments), READY, in.terminal());
+        "mount",
+        target.toString(),
+        JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments),
+        line ->
+            line.startsWith(READY) || (in.has("wait-in-background") && line.startsWith(WAITING)),
+        in.terminal());
   }
 }

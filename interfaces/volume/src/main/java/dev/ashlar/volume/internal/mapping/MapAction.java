@@ -22,6 +22,7 @@ import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.cli.VolumeCall;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** {@code volume map}: serves a volume as a local block device, by default in the background. */
 public final class MapAction {
@@ -44,6 +46,10 @@ public final class MapAction {
                   "io-timeout",
                   "DURATION",
                   "how long I/O waits for the cluster or the gateway; default 10m"),
+              VolumeAction.option(
+                  "link",
+                  "PATH",
+                  "create a symbolic link that leads to the device while it is mapped"),
               VolumeAction.flag("foreground", "keep running until unmapped, and log to stderr"),
               VolumeAction.option("log", "FILE", "default ~/.local/state/ashlar/map-NAME.log")),
           call -> new MapAction(call).run());
@@ -61,6 +67,7 @@ public final class MapAction {
   private final boolean readOnly;
   private final Duration ioTimeout;
   private final String driver;
+  private final @Nullable Path link;
 
   private MapAction(VolumeCall call) throws UsageException, IOException {
     this.call = call;
@@ -79,6 +86,15 @@ public final class MapAction {
     driver = in.text("driver", "auto");
     if (!List.of("auto", "nbd", "loop").contains(driver)) {
       throw new UsageException("--driver must be nbd or loop, but is '" + driver + "'");
+    }
+    link = in.has("link") ? Path.of(in.text("link", "")).toAbsolutePath() : null;
+    if (link != null
+        && !Files.isSymbolicLink(link)
+        && (Files.exists(link) || !Files.isDirectory(link.resolveSibling("")))) {
+      throw new UsageException(
+          "--link must name a symbolic link or a new file in an existing directory, but is '"
+              + link
+              + "'");
     }
   }
 
@@ -102,8 +118,15 @@ public final class MapAction {
                   "--driver=" + driver,
                   "--log=" + logFile()));
       arguments.addAll(gatewayOptions());
+      if (link != null) {
+        arguments.add("--link=" + link);
+      }
       return BackgroundProcess.start(
-          JavaCommand.server(JavaCommand.Kind.MASTER, MEMORY, arguments), "/dev/", in.terminal());
+          "mapping",
+          name.toString(),
+          JavaCommand.server(JavaCommand.Kind.MASTER, MEMORY, arguments),
+          line -> line.startsWith("/dev/"),
+          in.terminal());
     }
     if (in.has("log")) {
       Logs.toFile(logFile());
@@ -131,17 +154,18 @@ public final class MapAction {
             device.get().grow(mapping.label(), call.volumes().info(name).sizeBytes());
           }
         }
-        print(device.get());
+        publish(mapping, device.get());
         return ExitCode.GOOD;
       }
       supervisor =
           new MappingSupervisor(
               mapping, new MappingGateway(mapping, gatewayOptions()), this::identity, ioTimeout);
-      print(
+      publish(
+          mapping,
           device.isPresent() && isResumable(mapping, device.get())
               ? resume(mapping, supervisor)
               : create(mapping, supervisor));
-      ShutdownHook.onStop(supervisor::stop);
+      ShutdownHook.onStop(supervisor::terminate);
       ShutdownHook.install();
     }
     supervisor.awaitEnd();
@@ -278,8 +302,18 @@ public final class MapAction {
         Logs.chosenFile(in, "map-" + name + (in.has("read-only") ? "-read-only" : "") + ".log"));
   }
 
-  private void print(LocalDevice device) {
+  private void publish(Mapping mapping, LocalDevice device) throws IOException {
+    if (link != null) { // through the record, so that it never leads to a device that was reused
+      Path recorded = mapping.directory().resolve("device");
+      replaceLink(recorded, device.path());
+      replaceLink(link, recorded);
+    }
     in.terminal().out().println(device.path());
     in.terminal().out().flush();
+  }
+
+  private static void replaceLink(Path link, Path target) throws IOException {
+    Files.deleteIfExists(link);
+    Files.createSymbolicLink(link, target);
   }
 }

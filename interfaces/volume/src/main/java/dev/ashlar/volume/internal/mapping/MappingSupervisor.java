@@ -2,9 +2,11 @@ package dev.ashlar.volume.internal.mapping;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.internal.process.ClientUnits;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.LoopDriver;
 import dev.ashlar.mount.block.NbdDriver;
+import dev.ashlar.mount.linux.MountSet;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.nbd.NbdClient;
@@ -13,6 +15,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,6 +28,9 @@ import org.slf4j.LoggerFactory;
 final class MappingSupervisor {
   private static final Logger LOG = LoggerFactory.getLogger(MappingSupervisor.class);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+
+  /** Leaves time for a flush within the 90 s that systemd allows by default. */
+  private static final Duration USERS_TIMEOUT = Duration.ofSeconds(60);
 
   private final Mapping mapping;
   private final MappingGateway gateway;
@@ -146,6 +152,27 @@ final class MappingSupervisor {
 
   private boolean hasSameVolume() throws IOException {
     return Calls.orElse(() -> mapping.continuesAs(identity.run()), false, ErrorCode.NOT_FOUND);
+  }
+
+  /**
+   * Handles SIGTERM, which reaches a mapping with users if it runs in a unit of its caller's. The
+   * flush must not hold the lock: the gateway may have got the signal too, and need a restart.
+   */
+  void terminate() throws IOException, InterruptedException {
+    try {
+      Optional<LocalDevice> device = mapping.device();
+      if (device.isPresent() && device.get().usage().isPresent()) {
+        MountSet mounts = new MountSet(device.get().withDependents(), Set.of());
+        if (ClientUnits.isShuttingDown()) {
+          var _ =
+              Mapping.await(
+                  () -> mounts.users().isEmpty() && mounts.unmount().isEmpty(), USERS_TIMEOUT);
+        }
+        mounts.sync();
+      }
+    } finally {
+      stop();
+    }
   }
 
   /** Removes the mapping unless its device is in use. The process ends after this call. */

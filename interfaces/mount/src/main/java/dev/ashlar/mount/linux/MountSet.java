@@ -1,0 +1,141 @@
+package dev.ashlar.mount.linux;
+
+import dev.ashlar.linux.MountEntry;
+import dev.ashlar.linux.Programs;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * The mounts of some block devices and file system types, with their bind mounts and everything
+ * that is mounted on top of them. Each call reads the mount table again.
+ *
+ * <p>Calls that wait for a device run in child processes. A thread that waited for a loop device of
+ * its own process would keep that process from ever ending, even after SIGKILL.
+ */
+public record MountSet(List<Path> devices, Set<String> types) {
+  /** Selects the members from a mount table, in which a mount follows those that it covers. */
+  List<MountEntry> select(List<MountEntry> table) {
+    List<MountEntry> members = new ArrayList<>();
+    for (MountEntry entry : table) {
+      if (matches(entry) || members.stream().anyMatch(lower -> isWithin(entry.point(), lower))) {
+        members.add(entry);
+      }
+    }
+    return members;
+  }
+
+  /** The source may be a link, as in /dev/mapper. btrfs does not report its device's number. */
+  private boolean matches(MountEntry entry) {
+    String name = link(Path.of("/sys/dev/block", entry.device())).replaceAll(".*/", "/dev/");
+    return types.contains(entry.type())
+        || devices.stream()
+            .map(Path::toString)
+            .anyMatch(node -> node.equals(name) || node.equals(entry.source()));
+  }
+
+  private static boolean isWithin(String path, MountEntry mount) {
+    return (path + "/").startsWith(mount.point() + "/");
+  }
+
+  /** The other processes that have a file, a directory or one of the devices open. */
+  public List<ProcessHandle> users() throws IOException {
+    List<MountEntry> members = select(MountEntry.all());
+    return ProcessHandle.allProcesses()
+        .filter(process -> process.pid() != 1 && !process.equals(ProcessHandle.current()))
+        .filter(process ->
+            openPaths(process)
+                .anyMatch(path ->
+                    members.stream().anyMatch(member -> isWithin(path, member))
+                        || devices.stream().anyMatch(node -> node.toString().equals(path))))
+        .toList();
+  }
+
+  /** Reads only links, so that an unresponsive file system does not block it. */
+  private static Stream<String> openPaths(ProcessHandle process) {
+    Path proc = Path.of("/proc/" + process.pid());
+    return Stream.concat(
+            Stream.of("cwd", "root").map(proc::resolve),
+            Stream.of("fd", "map_files").flatMap(name -> entries(proc.resolve(name))))
+        .map(MountSet::link);
+  }
+
+  /** Unmounts from the top down. Returns the obstacle if a mount remains in any namespace. */
+  public Optional<String> unmount() throws IOException {
+    // An unmount can propagate to other members, whose paths then lead to unrelated mounts.
+    for (List<MountEntry> left = select(MountEntry.all());
+        !left.isEmpty();
+        left = select(MountEntry.all())) {
+      Programs.Result result = run("umount", "-i", "-c", left.getLast().point());
+      if (result.exitCode() != 0) {
+        return Optional.of(result.errors());
+      }
+    }
+    for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
+      for (MountEntry entry : mountsOf(process)) {
+        if (matches(entry)) {
+          return Optional.of(
+              entry.point() + " is mounted in the namespace of process " + process.pid());
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Writes the kernel's cached changes to the devices, and to the file systems on them. */
+  public void sync() throws IOException {
+    List<String> failures = new ArrayList<>();
+    for (MountEntry member : select(MountEntry.all())) {
+      failures.add(run("sync", "-f", member.point()).errors());
+    }
+    for (Path device : devices.reversed()) {
+      if (Files.exists(device)) {
+        failures.add(run("sync", device.toString()).errors());
+      }
+    }
+    failures.removeIf(String::isEmpty);
+    if (!failures.isEmpty()) {
+      throw new IOException(String.join("; ", failures));
+    }
+  }
+
+  private static Programs.Result run(String... command) throws IOException {
+    try {
+      return Programs.run(List.of(command));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted during " + command[0], e);
+    }
+  }
+
+  // Processes end at any time. An entry of /proc that cannot be read counts as empty.
+
+  private static List<MountEntry> mountsOf(ProcessHandle process) {
+    try {
+      byte[] table = Files.readAllBytes(Path.of("/proc/" + process.pid(), "mountinfo"));
+      return MountEntry.parse(new String(table, StandardCharsets.UTF_8));
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  private static Stream<Path> entries(Path directory) {
+    String[] names = new File(directory.toString()).list();
+    return names == null ? Stream.empty() : Stream.of(names).map(directory::resolve);
+  }
+
+  private static String link(Path link) {
+    try {
+      return Files.readSymbolicLink(link).toString();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}
