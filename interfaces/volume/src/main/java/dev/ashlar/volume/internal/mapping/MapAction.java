@@ -133,11 +133,12 @@ public final class MapAction {
     } else {
       Logs.toStandardError();
     }
+    String recorded = recordedCluster();
     Path directory =
-        Mapping.directory(Mapping.root(in.terminal()), cluster, name.toString(), readOnly);
+        Mapping.directory(Mapping.root(in.terminal()), recorded, name.toString(), readOnly);
     MappingSupervisor supervisor;
     try (Mapping.Lock _ = Mapping.lock(directory)) {
-      Mapping mapping = new Mapping(directory, cluster, name.toString(), readOnly, identity());
+      Mapping mapping = new Mapping(directory, recorded, name.toString(), readOnly, identity());
       Optional<LocalDevice> device = mapping.device();
       if (device.isPresent() && mapping.supervisor().process().isPresent()) {
         if (!continuesRecord(mapping)) {
@@ -272,6 +273,17 @@ public final class MapAction {
     return Stream.concat(Stream.ofNullable(info.servedBy()), mappings)
         .filter(gateway -> !gateway.contains(mapping.label()))
         .findFirst();
+  }
+
+  /** The masters under which the volume is mapped already. Some may have changed since. */
+  private String recordedCluster() throws IOException {
+    List<String> masters = List.of(cluster.split(",", -1));
+    return Mapping.all(Mapping.root(in.terminal())).stream()
+        .filter(mapping -> mapping.volume().equals(name.toString()))
+        .map(Mapping::cluster)
+        .filter(known -> Stream.of(known.split(",", -1)).anyMatch(masters::contains))
+        .findFirst()
+        .orElse(cluster);
   }
 
   /** Fetches the volume's identity and disconnects, because only the gateway needs the cluster. */
