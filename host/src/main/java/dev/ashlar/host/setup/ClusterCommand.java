@@ -28,6 +28,9 @@ public final class ClusterCommand extends CompoundCommand {
   /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
   private static final Path STOPPED = Host.ETC.resolve("stopped-hosts");
 
+  private static final String SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10";
+  private static final int SSH_FAILED = 255;
+
   public ClusterCommand() {
     super(
         "cluster",
@@ -46,9 +49,7 @@ public final class ClusterCommand extends CompoundCommand {
   public List<Action> subcommands() {
     Option ssh =
         CommandOptions.value(
-            "ssh",
-            "COMMAND",
-            "runs a command on another host (default: ssh -o BatchMode=yes -o ConnectTimeout=10)");
+            "ssh", "COMMAND", "runs a command on another host (default: " + SSH + ")");
     return List.of(
         Action.of(
             "stop",
@@ -86,7 +87,14 @@ public final class ClusterCommand extends CompoundCommand {
           "Stop the mounts, mappings and gateways on " + String.join(", ", hosts),
           () -> {
             Host.write(STOPPED, String.join("\n", hosts));
-            systemctl(in, hosts, "stop", Host.CLIENTS_UNIT);
+            try {
+              systemctl(in, hosts, "stop", Host.CLIENTS_UNIT);
+            } catch (FailedException e) {
+              throw new FailedException(
+                  e.getMessage()
+                      + ". If a program uses a mount or a volume, 'journalctl -u ashlar-unmount' names it",
+                  e);
+            }
           });
       plan.add("Back up the metadata onto the disks", () -> backUp(in, cluster));
       plan.add(
@@ -162,7 +170,19 @@ public final class ClusterCommand extends CompoundCommand {
       plan.add(
           "Start the mounts, mappings and gateways",
           () -> {
-            systemctl(in, started, "start", Host.CLIENTS_UNIT);
+            for (String host : started) {
+              // The target alone would not wait for its members.
+              List<String> start = new ArrayList<>(List.of("start"));
+              systemctl(
+                      in,
+                      host,
+                      List.of("list-dependencies", "--plain", "--full", Host.CLIENTS_UNIT))
+                  .lines()
+                  .filter(line -> !line.startsWith("   "))
+                  .map(String::strip)
+                  .forEach(start::add);
+              var _ = systemctl(in, host, start);
+            }
             if (started.size() < hosts.size()) {
               throw new FailedException(
                   "The cluster runs, but without the hosts that could not be reached");
@@ -176,25 +196,32 @@ public final class ClusterCommand extends CompoundCommand {
 
   private static void systemctl(Invocation in, List<String> hosts, String... arguments)
       throws UsageException, IOException, InterruptedException {
-    String own = Host.requireServer(in.terminal()).name();
     for (String host : hosts) {
-      List<String> command = new ArrayList<>();
-      if (!host.equals(own)) {
-        command.addAll(
-            List.of(
-                in.text("ssh", "ssh -o BatchMode=yes -o ConnectTimeout=10")
-                    .strip()
-                    .split("\\s+", -1)));
-        command.add(Invitation.checkName(host));
-      }
-      command.add("systemctl");
-      command.addAll(List.of(arguments));
-      Programs.Result result = Programs.run(command);
-      if (result.exitCode() != 0) {
-        throw new FailedException(
-            "'%s' failed on %s (%s): make that command work, or see --ssh"
-                .formatted(String.join(" ", command), host, result.errors()));
-      }
+      var _ = systemctl(in, host, List.of(arguments));
     }
+  }
+
+  private static String systemctl(Invocation in, String host, List<String> arguments)
+      throws UsageException, IOException, InterruptedException {
+    boolean remote = !host.equals(Host.requireServer(in.terminal()).name());
+    List<String> command = new ArrayList<>();
+    if (remote) {
+      command.addAll(List.of(in.text("ssh", SSH).strip().split("\\s+", -1)));
+      command.add(Invitation.checkName(host));
+    }
+    command.add("systemctl");
+    // The remote shell parses the words again.
+    arguments.forEach(word -> command.add(remote ? word.replaceAll("[^\\w.@-]", "\\\\$0") : word));
+    Programs.Result result = Programs.run(command);
+    if (result.exitCode() != 0) {
+      throw new FailedException(
+          "'%s' failed on %s (%s)%s"
+              .formatted(
+                  String.join(" ", command),
+                  host,
+                  result.errors(),
+                  result.exitCode() == SSH_FAILED ? ": make that command work, or see --ssh" : ""));
+    }
+    return result.output();
   }
 }
