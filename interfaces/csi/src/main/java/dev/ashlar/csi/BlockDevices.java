@@ -1,8 +1,7 @@
 package dev.ashlar.csi;
 
-import dev.ashlar.linux.Programs;
-import dev.ashlar.csi.v1.RunResponse;
 import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.mount.linux.KernelMount;
 import io.grpc.Status;
 import java.io.IOException;
@@ -103,7 +102,8 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
 
   /** The type of the file system or of the partition table; empty for none. */
   private static String signature(String device) throws IOException, InterruptedException {
-    Programs.Result result = Programs.run(List.of("blkid", "-p", "-s", "TYPE", "-s", "PTTYPE", "-o", "value", device));
+    Programs.Result result =
+        Programs.run(List.of("blkid", "-p", "-s", "TYPE", "-s", "PTTYPE", "-o", "value", device));
     return result.exitCode() == BLKID_FOUND_NOTHING
         ? ""
         : result.checked("blkid").replace('\n', ' ');

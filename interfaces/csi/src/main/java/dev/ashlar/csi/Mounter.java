@@ -1,9 +1,9 @@
 package dev.ashlar.csi;
 
-import dev.ashlar.linux.Programs;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.csi.v1.RunRequest;
 import dev.ashlar.csi.v1.RunResponse;
+import dev.ashlar.linux.Programs;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
@@ -29,7 +29,8 @@ interface Mounter {
     if (result.getExitCode() == ExitCode.USAGE) {
       throw Refusals.invalid(result.getErrors());
     }
-    return new Programs.Result(result.getExitCode(), result.getOutput(), result.getErrors()).checked("ashlar " + arguments[0]);
+    return new Programs.Result(result.getExitCode(), result.getOutput(), result.getErrors())
+        .checked("ashlar " + arguments[0]);
   }
 
   /**
@@ -45,8 +46,16 @@ interface Mounter {
           || !Set.of("volume", "mount", "umount").contains(arguments.getFirst())) {
         throw Refusals.invalid("The mounter does not run " + arguments);
       }
-      Programs.Result result = Programs.run(Stream.of(List.of("setsid", "--wait"), program, arguments).flatMap(List::stream).toList());
-      return RunResponse.newBuilder().setExitCode(result.exitCode()).setOutput(result.output()).setErrors(result.errors()).build();
+      Programs.Result result =
+          Programs.run(
+              Stream.of(List.of("setsid", "--wait"), program, arguments)
+                  .flatMap(List::stream)
+                  .toList());
+      return RunResponse.newBuilder()
+          .setExitCode(result.exitCode())
+          .setOutput(result.output())
+          .setErrors(result.errors())
+          .build();
     };
   }
 

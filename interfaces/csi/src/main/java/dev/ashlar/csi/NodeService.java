@@ -1,6 +1,5 @@
 package dev.ashlar.csi;
 
-import dev.ashlar.linux.Programs;
 import dev.ashlar.csi.v1.Empty;
 import dev.ashlar.csi.v1.ExpandResponse;
 import dev.ashlar.csi.v1.NodeInfo;
@@ -9,6 +8,7 @@ import dev.ashlar.csi.v1.PublishRequest;
 import dev.ashlar.csi.v1.StageRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.csi.v1.VolumeStats;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.mount.linux.KernelMount;
 import io.grpc.Status;
 import java.io.IOException;

@@ -1,12 +1,12 @@
 package dev.ashlar.csi;
 
-import java.util.concurrent.TimeoutException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.concurrent.TimeoutException;
 
 /** Builds the gRPC errors that the CSI specification prescribes, also from Ashlar's errors. */
 final class Refusals {
@@ -46,7 +46,8 @@ final class Refusals {
     if (failure.getCause() instanceof TimeoutException && !(failure instanceof AshlarException)) {
       return Status.DEADLINE_EXCEEDED.withDescription(failure.getMessage());
     }
-    Status status = switch (failure instanceof AshlarException e ? e.code() : ErrorCode.INTERNAL) {
+    Status status =
+        switch (failure instanceof AshlarException e ? e.code() : ErrorCode.INTERNAL) {
           case NOT_FOUND -> Status.NOT_FOUND;
           case INVALID, NAME_TOO_LONG -> Status.INVALID_ARGUMENT;
           case TOO_LARGE -> Status.OUT_OF_RANGE;
