@@ -36,6 +36,15 @@ final class SecurityCommandTest {
   }
 
   @Test
+  void certificateThatLastsAsLongAsItsCaStillDoesAfterARenewal() throws IOException {
+    ashlar(ISSUE + "--role client --name a --days 7300").expect(0);
+    ashlar("security renew $D/ca $D/out").expect(0);
+    assertEquals(
+        CertificateAuthority.open(dir.resolve("ca")).expires(),
+        Credentials.load(dir.resolve("out")).identity().expires());
+  }
+
+  @Test
   void renewalAndReissueKeepOmittedOptionsAndReplaceTheKey() throws IOException {
     ashlar(
             ISSUE

@@ -154,14 +154,16 @@ public final class CertificateAuthority {
 
   /**
    * The validity in whole days that these credentials were issued with. Returns the default if the
-   * CA's own expiry shortened it.
+   * CA's own expiry made it shorter than that.
    */
   public Duration term(Credentials credentials) {
     PeerIdentity identity = credentials.identity();
     long days = Duration.between(identity.issued(), identity.expires()).plusHours(12).toDays();
     boolean cut =
         trusted.stream().anyMatch(ca -> ca.getNotAfter().toInstant().equals(identity.expires()));
-    return cut || days < 1 ? DEFAULT_VALIDITY : Duration.ofDays(days);
+    return (cut && days < DEFAULT_VALIDITY.toDays()) || days < 1
+        ? DEFAULT_VALIDITY
+        : Duration.ofDays(days);
   }
 
   /** The host names and addresses for which the certificate is valid. */
