@@ -283,8 +283,12 @@ final class DiskSet implements AutoCloseable {
 
   /** Puts a disk into service, or closes it if it is no longer wanted. */
   private synchronized void serve(Opening opening, BlockStore store) {
-    if (closed || !openings.contains(opening)) {
+    if (closed) {
       store.close();
+      return;
+    }
+    if (!openings.contains(opening)) { // not under the lock, which each heartbeat takes
+      var _ = world.start("close-" + opening.dir.path().getFileName(), store::close);
       return;
     }
     for (ServedDisk d : disks) {
